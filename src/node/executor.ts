@@ -111,7 +111,9 @@ export class Executor {
     const found = table.find(call.bytes, call.starts[0], call.ends[0]);
     const command =
       found?.isPlain === true && found.takes(call.count) ? found : resolve(call, found);
-    return command !== undefined && admission.admit(call, command, way) ? command : undefined;
+    if (command === undefined) return undefined;
+    call.session.lastRequest = command.fullName;
+    return admission.admit(call, command, way) ? command : undefined;
   }
 
   /** @param isPart whether it is a part of a transaction or script; only such a one returns a rest */

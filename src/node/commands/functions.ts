@@ -194,11 +194,24 @@ function dump({ out, session }: Call, node: NodeParts): void {
   writeBulk(out, dumpLibraries(libraries.map(({ code }) => Buffer.from(code, 'latin1'))));
 }
 
-function stats(call: Call, { functions }: NodeParts): void {
+function writeRunning(call: Call, { scripts, runtime }: NodeParts): void {
   const { out, version, session } = call;
+  const running = scripts.runningFunctionOf(session);
+  if (running === undefined) return call.null();
+  writeMapHeader(out, 3, version);
+  writeTexts(out, 'name', running.name, 'command');
+  writeArrayHeader(out, running.arguments.length);
+  for (const argument of running.arguments) writeBulk(out, argument);
+  writeTexts(out, 'duration_ms');
+  writeInteger(out, Math.floor((runtime.clock.monotonicUs() - running.sinceUs) / 1000));
+}
+
+function stats(call: Call, node: NodeParts): void {
+  const { out, version, session } = call;
+  const { functions } = node;
   writeMapHeader(out, 2, version);
   writeTexts(out, 'running_script');
-  call.null();
+  writeRunning(call, node);
   writeTexts(out, 'engines');
   writeMapHeader(out, 1, version);
   writeTexts(out, ENGINE);
@@ -276,7 +289,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     arity: 2,
     flags: ['noscript', 'allow_busy'],
     tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
-    summary: "Returns the number of the tenant's libraries and functions.",
+    summary: 'Returns the running function, and the number of libraries and functions.',
     complexity: 'O(1)',
     syntax: '',
     run: stats,

@@ -43,6 +43,8 @@ const DIRECT_READS_MAX = 8;
 export class Session extends SessionState implements ConnectionHandler {
   readonly pipeline = new Pipeline();
   readonly input: InputAccount;
+  /** The command of its latest request. Unlike `lastCommand`, it may be waiting, and is never a part. */
+  lastRequest = 'NULL';
   readonly #node: SessionHost;
   readonly #block: ClientBlock<Session>;
   #lastCommand = 'NULL';

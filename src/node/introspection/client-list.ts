@@ -58,7 +58,7 @@ export function describeClient(session: Session, call: Call, node: NodeParts): s
     ['omem', session.connection.bytesQueued],
     ['tot-mem', session.reader.bytesAllocated + session.connection.bytesQueued],
     ['events', 'r'],
-    ['cmd', session.lastCommand],
+    ['cmd', session.lastRequest],
     ['user', userOf(session)],
     ['redir', mode?.redirect ?? -1],
     ['resp', session.version],

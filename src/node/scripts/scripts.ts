@@ -10,6 +10,7 @@ import { writeBulkText } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { inSlices } from '../exec/long-work.ts';
 import { ERRORS } from '../exec/errors.ts';
+import { describeRequest } from '../exec/slow-request.ts';
 import type { Session } from '../connection/session.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import type { LoadedLibrary } from './library-loader.ts';
@@ -41,12 +42,23 @@ const SOURCE = '@user_script';
 const NOT_CALLED = { mayWrite: false, keysStart: 0, keysEnd: 0, slot: undefined } as const;
 const LIBRARY = { ...NOT_CALLED, script: { name: 'library', heading: headingOfFlags([]) } };
 
+/** A call of a function that is suspended. */
+export interface RunningFunction {
+  readonly name: string;
+  /** Truncated as in the slow log. */
+  readonly arguments: readonly Buffer[];
+  /** By the monotonic clock. */
+  readonly sinceUs: number;
+}
+
 export class Scripts {
   /** Whether a script is executing. */
   isRunning = false;
   readonly #node: ScriptsHost;
   readonly #caches: ScriptCaches;
   readonly #machines: Machines;
+  /** By the databases of the namespace that it locks. */
+  readonly #runningFunctions = new WeakMap<object, RunningFunction>();
 
   constructor(node: ScriptsHost) {
     this.#node = node;
@@ -60,6 +72,11 @@ export class Scripts {
   /** How many scripts the client's tenant has. */
   countOf(session: Session): number {
     return this.#caches.countOf(tenantOf(session));
+  }
+
+  /** Only in the client's own namespace, because the arguments are that namespace's data. */
+  runningFunctionOf(session: Session): RunningFunction | undefined {
+    return this.#runningFunctions.get(this.#node.databases.of(session));
   }
 
   /** Finds a cached script by its SHA1. */
@@ -290,12 +307,30 @@ export class Scripts {
       replyInstead();
     } else if (outcome === 'suspended') {
       machine.isBusy = true;
-      return this.#resume(call, machine, script, replyStart);
+      const rest = this.#resume(call, machine, script, replyStart);
+      const isFunction = call.command?.isScript === true && !('sha' in script);
+      return isFunction ? this.#showRunning(call, script.name, rest) : rest;
     } else if (outcome === 'refused') {
       call.fail(ERRORS.outOfMemory);
     } else {
       if (sandbox.lua.isSpent) host.outOfMemory(call);
       writeFailure(call, problemOf(sandbox, 'sha' in script ? script.sha : script.name));
+    }
+  }
+
+  *#showRunning(call: Call, name: string, rest: Work): Work {
+    const { atomic, databases } = this.#node;
+    const keyspace = databases.of(call.session);
+    const sinceUs = atomic.budget.checkedAtUs - atomic.budget.sliceUs;
+    this.#runningFunctions.set(keyspace, {
+      name,
+      arguments: describeRequest(call).arguments,
+      sinceUs,
+    });
+    try {
+      yield* rest;
+    } finally {
+      this.#runningFunctions.delete(keyspace);
     }
   }
 

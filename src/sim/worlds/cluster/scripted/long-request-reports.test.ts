@@ -26,3 +26,33 @@ test('requests behind a lock on one connection are sampled, each from its own ar
   expect(timings.quantileUs(0.2)).toBeLessThan(1_200_000);
   expect(timings.quantileUs(0.8)).toBeGreaterThan(1_800_000);
 });
+
+test('CLIENT LIST shows the request that holds a lock, and the one that waits for it', () => {
+  const world = new World();
+  const [holder, waiter] = [world.connect('slow'), world.connect('slow')];
+  const observer = world.cluster.connect(world.primary);
+  const commands = () =>
+    world.ask(observer, ['CLIENT', 'LIST']).match(/(?<= cmd=)\S+(?= user=slow)/g);
+  world.begin([longScript(1000)], holder);
+  waiter.send(['GET', FIRST]);
+  world.cluster.run(100);
+  expect(commands()).toEqual(['eval', 'get']);
+  expect(waiter.replies).toEqual([]);
+  world.untilEnd();
+  expect(commands()).toEqual(['eval', 'get']);
+});
+
+test('FUNCTION STATS shows a running function, but not to another tenant', () => {
+  const world = new World();
+  const [own, other] = [world.connect('slow'), world.connect('other')];
+  const code = `redis.register_function('long', function(KEYS) ${incr(1)} ${spin(2000)} end)`;
+  expect(world.ask(own, ['FUNCTION', 'LOAD', `#!lua name=library\n${code}`])).toBe('library');
+  world.begin([['FCALL', 'long', '1', FIRST, 'argument']]);
+  world.cluster.run(500);
+  expect(world.ask(own, ['FUNCTION', 'STATS'])).toMatch(
+    /^running_script,name,long,command,FCALL,long,1,{t}first,argument,duration_ms,[56]\d\d,engines/,
+  );
+  expect(world.ask(other, ['FUNCTION', 'STATS'])).toMatch(/^running_script,other,/);
+  world.untilEnd();
+  expect(world.ask(own, ['FUNCTION', 'STATS'])).toMatch(/^running_script,other,/);
+});
