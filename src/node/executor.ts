@@ -133,9 +133,12 @@ export class Executor {
     if (isSampled) hotKeys.begin();
     const replyStart = call.out.length;
     if (command.changesKeys) atomic.claim.command = call;
-    const rest = isTimed
-      ? this.#runTimed(call, command, run, isPart)
-      : this.#attempt(call, run, isPart);
+    // A command that takes steps is timed too, from when its handler has returned them.
+    const due = isTimed ? run : this.#attempt(call, run, isPart);
+    const rest =
+      due === undefined
+        ? this.#continue(call, due, replyStart, isPart)
+        : this.#runTimed(call, command, due, replyStart, isPart);
     // Counted afterwards, because the command may have reset the counters.
     if (!isTimed || !awaitsMemory(call)) command.calls++;
     if (isSampled) hotKeys.end(call, command);
@@ -148,9 +151,8 @@ export class Executor {
   #attempt(call: Call, run: Handler, isPart: boolean): Rest {
     const { session, out } = call;
     const replyStart = out.length;
-    let work: Rest = undefined;
     try {
-      work = run(call);
+      return run(call);
     } catch (error) {
       const failure = failureOf(error, call.command, this.#node.runtime.log);
       out.length = replyStart;
@@ -160,6 +162,10 @@ export class Executor {
       if (!isPart && session.blocked !== undefined && !(error instanceof WrongTypeError))
         session.destroy();
     }
+  }
+
+  /** Follows the handler, and runs the work that it has returned for one slice. */
+  #continue(call: Call, work: Rest, replyStart: number, isPart: boolean): Rest {
     if (!isPart) {
       if (work !== undefined || this.#node.atomic.isRunning) this.#finish(call, work, replyStart);
     } else if (work !== undefined) {
@@ -189,13 +195,21 @@ export class Executor {
     if (rest.next().done !== true) node.suspensions.add(call, rest, replyStart);
   }
 
-  #runTimed(call: Call, command: Command, run: Handler, isPart: boolean): Rest {
+  /** @param due the handler, or the work that it has returned */
+  #runTimed(
+    call: Call,
+    command: Command,
+    due: Handler | Work,
+    replyStart: number,
+    isPart: boolean,
+  ): Rest {
     const { runtime, traces, turn, monitors } = this.#node;
     const { clock } = runtime;
     const endTrace = traces.isExpecting ? traces.begin(call, command) : undefined;
     const startUs = (call.beganAtUs = clock.monotonicUs());
     const { atomic } = this.#node;
-    const rest = this.#attempt(call, run, isPart);
+    const work = typeof due === 'function' ? this.#attempt(call, due, isPart) : due;
+    const rest = this.#continue(call, work, replyStart, isPart);
     const endUs = clock.monotonicUs();
     const durationUs = endUs - startUs;
     turn.timed(startUs, endUs);

@@ -5,7 +5,9 @@ import {
   FIRST,
   incr,
   spin,
+  withMemory,
   World,
+  type Request,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
 
 const longScript = (ms: number, last = 'return 1') => evalOf(`${incr(1)} ${spin(ms)} ${last}`);
@@ -55,4 +57,32 @@ test('FUNCTION STATS shows a running function, but not to another tenant', () =>
   expect(world.ask(other, ['FUNCTION', 'STATS'])).toMatch(/^running_script,other,/);
   world.untilEnd();
   expect(world.ask(own, ['FUNCTION', 'STATS'])).toMatch(/^running_script,other,/);
+});
+
+const MEMBERS = Array.from({ length: 9000 }, (_, at) => `member${at}`);
+const LONG_POP = ['SPOP', FIRST, '8000'];
+
+/** A world in which steps take time, with a large set. The next `SPOP` is not among the sampled. */
+function withSet(clockReadUs: number) {
+  const world = new World(withMemory, clockReadUs);
+  const [client, operator] = [world.connect('slow'), world.cluster.connect(world.primary)];
+  world.ask(client, ['SADD', FIRST, ...MEMBERS], ['SPOP', FIRST]);
+  return { world, client, operator };
+}
+
+test.each<[string, number, Request[]]>([
+  ['in a transaction', 600, [['MULTI'], LONG_POP, ['EXEC']]],
+  ['in a script', 600, [evalOf("return #redis.call('SPOP', KEYS[1], 8000)")]],
+  [
+    'that cannot be suspended',
+    600,
+    [evalOf("string.gsub('a', 'a', function() redis.call('SPOP', KEYS[1], 8000) end)")],
+  ],
+  ['that ends in its first slice', 80, [LONG_POP]],
+])('the slow log has a long command %s', (_, clockReadUs, requests) => {
+  const { world, client, operator } = withSet(clockReadUs);
+  const configure = ['CONFIG', 'SET', 'slowlog-log-slower-than', '1000'];
+  expect(world.ask(operator, configure, ['SLOWLOG', 'RESET'])).toBe('OK');
+  world.ask(client, ...requests);
+  expect(world.ask(operator, ['SLOWLOG', 'GET'])).toContain(LONG_POP.join());
 });
