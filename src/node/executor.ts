@@ -19,8 +19,6 @@ import { servedSlotIn, sharesShard } from './cluster/key-slots.ts';
 import type { Routing } from './routing/routing.ts';
 import type { NodeParts } from './node-parts.ts';
 
-/** One call in 64 is timed for `INFO commandstats`: reading the clock takes 50 to 100 ns. */
-const TIMED_CALLS_MASK = 63;
 /** Every call is timed if the slow log's threshold is below this. */
 const SLOWLOG_TIMES_ALL_US = 1000;
 /** Requests this large are timed too. */
@@ -124,11 +122,7 @@ export class Executor {
     call.session.noteCommand(command.fullName);
     const run = command.run;
     if (run === undefined) return;
-    const isTimed =
-      this.#timesAll ||
-      command.mayBeSlow ||
-      (command.calls & TIMED_CALLS_MASK) === 0 ||
-      call.ends[call.count - 1] - call.starts[0] > LARGE_REQUEST_BYTES;
+    const isTimed = this.#isAlwaysTimed(call, command) || command.times.isSampleDue(command.calls);
     const isSampled = command.hasKeys && !command.isScript && --hotKeys.untilTick === 0;
     if (isSampled) hotKeys.begin();
     const replyStart = call.out.length;
@@ -146,6 +140,10 @@ export class Executor {
       node.admission.complete(call, command, replyStart);
     }
     return rest;
+  }
+
+  #isAlwaysTimed({ starts, ends, count }: Call, command: Command): boolean {
+    return this.#timesAll || command.mayBeSlow || ends[count - 1] - starts[0] > LARGE_REQUEST_BYTES;
   }
 
   #attempt(call: Call, run: Handler, isPart: boolean): Rest {
@@ -205,6 +203,7 @@ export class Executor {
   ): Rest {
     const { runtime, traces, turn, monitors } = this.#node;
     const { clock } = runtime;
+    const isOrdinary = !this.#isAlwaysTimed(call, command);
     const endTrace = traces.isExpecting ? traces.begin(call, command) : undefined;
     const startUs = (call.beganAtUs = clock.monotonicUs());
     const { atomic } = this.#node;
@@ -218,7 +217,8 @@ export class Executor {
     if (monitors.isUsed && !awaitsMemory(call) && !isExecLater) monitors.executed(call, command);
     // A command that takes several turns is recorded when it ends, with its total time.
     if (rest !== undefined) return this.#timeRest(rest, command, describeRequest(call), durationUs);
-    if (isPart || call.session.blocked === undefined) this.took(command, durationUs, call);
+    if (isPart || call.session.blocked === undefined)
+      this.took(command, durationUs, call, isOrdinary && work === undefined);
   }
 
   *#timeRest(rest: Work, command: Command, request: SlowRequest, firstUs: number): Work {
@@ -231,11 +231,14 @@ export class Executor {
     }
   }
 
-  /** Records a command's duration in the histograms, latency monitor and slow log. */
-  took(command: Command, durationUs: number, request: SlowRequest | Call): void {
+  /**
+   * Records a command's duration in the histograms, latency monitor and slow log.
+   *
+   * @param isSample whether it stands for calls that were not timed
+   */
+  took(command: Command, durationUs: number, request: SlowRequest | Call, isSample = false): void {
     const { settings, latency, slowLog } = this.#node;
-    command.timings.add(durationUs);
-    command.timedUs += durationUs;
+    command.times.add(durationUs, isSample);
     const { latencyThresholdMs, slowlogUs, slowlogLength } = settings;
     if (latencyThresholdMs > 0) {
       latency.add(command.spec.flags.includes('fast') ? 'fast-command' : 'command', durationUs);

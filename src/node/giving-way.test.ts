@@ -77,7 +77,7 @@ test("multi-turn commands take a fair share of their own tenant's time", () => {
   const [ownUs, otherUs] = busyUs().map((us, at) => us - before[at]);
   expect(otherUs).toBeGreaterThan(0.95 * ownUs);
   // A step takes one clock read here, and there is more than one in every 2 ms.
-  expect(table.byName('keys')?.timedUs).toBeGreaterThan((PRESSED_MS / 2) * TICK_US);
+  expect(table.byName('keys')?.times.ofAll(0).totalUs).toBeGreaterThan((PRESSED_MS / 2) * TICK_US);
   world.run(5000);
   expect(replies.join('')).toBe('*0\r\n'.repeat(searches.length));
 });

@@ -129,8 +129,9 @@ function histogram(call: Call, node: NodeParts): void {
   for (let i = 2; i < call.count; i++) asked.add(call.word(i));
   const timed = node.table
     .all()
-    .filter(({ timings }) => timings.count > 0)
-    .filter((command) => asked.size === 0 || isAsked(command, asked));
+    .filter((command) => asked.size === 0 || isAsked(command, asked))
+    .map(({ fullName, calls, times }) => ({ fullName, calls, ...times.ofAll(calls) }))
+    .filter(({ timings }) => timings.count > 0);
   const { out, version } = call;
   writeMapHeader(out, timed.length, version);
   for (const { fullName, calls, timings } of timed) {

@@ -1,6 +1,6 @@
 /** A command at run time: its spec, the properties that follow from it, and its counters. */
 import { invariant } from '../../base/runtime/index.ts';
-import { LatencyHistogram } from '../stats/latency-histogram.ts';
+import { CommandTimes } from '../stats/command-times.ts';
 import type { Call } from './call.ts';
 import { categoriesOf } from './command-description.ts';
 import type { CommandSpec } from './command-spec.ts';
@@ -90,9 +90,7 @@ export class Command {
   calls = 0;
   rejected = 0;
   failed = 0;
-  /** The latencies of timed calls, and their sum. */
-  readonly timings = new LatencyHistogram();
-  timedUs = 0;
+  readonly times = new CommandTimes();
   readonly #keys: RequestKeys;
 
   /** See `commandOf`. */
@@ -192,8 +190,8 @@ export class Command {
   }
 
   resetCounters(): void {
-    this.calls = this.rejected = this.failed = this.timedUs = 0;
-    this.timings.reset();
+    this.calls = this.rejected = this.failed = 0;
+    this.times.reset();
   }
 }
 

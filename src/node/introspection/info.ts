@@ -349,15 +349,15 @@ function cpu(node: NodeParts): readonly Field[] {
   ];
 }
 
-/** Times are estimated from the calls that were timed: see `TIMED_CALLS_MASK` in `node.ts`. */
+/** Times are estimated from the calls that were timed: see `stats/command-times.ts`. */
 function commandStats(node: NodeParts): readonly Field[] {
   return node.table
     .all()
     .filter((command) => command.calls + command.rejected > 0)
     .map((command) => {
-      const timed = command.timings.count;
-      const perCall = timed === 0 ? 0 : command.timedUs / timed;
-      const total = Math.round(perCall * command.calls);
+      const { totalUs } = command.times.ofAll(command.calls);
+      const perCall = command.calls === 0 ? 0 : totalUs / command.calls;
+      const total = Math.round(totalUs);
       return [
         `cmdstat_${command.fullName}`,
         `calls=${command.calls},usec=${total},usec_per_call=${perCall.toFixed(2)},` +
@@ -366,7 +366,7 @@ function commandStats(node: NodeParts): readonly Field[] {
     });
 }
 
-/** Execution times of the timed calls, then request latencies, which include waiting. */
+/** Estimated execution times, then request latencies, which include waiting. */
 function latencyStats({ table, requestTimes }: NodeParts): readonly Field[] {
   const percentilesOf = (timings: LatencyHistogram) =>
     LATENCY_PERCENTILES.map(
@@ -380,7 +380,7 @@ function latencyStats({ table, requestTimes }: NodeParts): readonly Field[] {
   return [
     ...fields(
       'latency_percentiles_usec',
-      table.all().map(({ fullName, timings }) => [fullName, timings]),
+      table.all().map(({ fullName, calls, times }) => [fullName, times.ofAll(calls).timings]),
     ),
     ...fields('request_percentiles_usec', [
       ['get', get.timings],

@@ -45,12 +45,12 @@ export class LatencyHistogram {
     return this.since(new LatencyHistogram());
   }
 
-  /** The sum of both histograms. */
-  with(other: LatencyHistogram): LatencyHistogram {
+  /** The sum of both histograms, in which each sample of the other counts `weight` times. */
+  with(other: LatencyHistogram, weight = 1): LatencyHistogram {
     const sum = new LatencyHistogram();
-    sum.count = this.count + other.count;
+    sum.count = this.count + other.count * weight;
     if (sum.count > 0) {
-      sum.#buckets = this.#buckets.map((count, bucket) => count + other.#buckets[bucket]);
+      sum.#buckets = this.#buckets.map((count, bucket) => count + other.#buckets[bucket] * weight);
     }
     return sum;
   }

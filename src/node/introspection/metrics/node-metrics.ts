@@ -175,8 +175,8 @@ export const NODE_METRICS: readonly Row[] = [
     'Execution time of GET and SET, excluding the network. One call in 64 is sampled.',
     ({ node }) =>
       ['get', 'set'].flatMap((command) => {
-        const { timings, timedUs = 0 } = node.table.byName(command) ?? {};
-        return durationsOf(command, timings, timedUs, OCTAVES);
+        const { timings, totalUs = 0 } = node.table.byName(command)?.times.uniformSample() ?? {};
+        return durationsOf(command, timings, totalUs, OCTAVES);
       }),
     ['command'],
   ),
@@ -366,9 +366,9 @@ function durationsOf(
   octaves: number,
 ): MetricSample[] {
   if (timings === undefined || timings.count === 0) return [];
-  const { count } = timings;
+  const count = Math.round(timings.count);
   const buckets = timings.cumulative(octaves).map(({ upToUs, count: within }) => ({
-    value: within,
+    value: Math.round(within),
     labels: { command, le: String(upToUs / 1e6) },
     part: 'bucket' as const,
   }));

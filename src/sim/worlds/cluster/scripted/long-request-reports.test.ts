@@ -86,3 +86,20 @@ test.each<[string, number, Request[]]>([
   world.ask(client, ...requests);
   expect(world.ask(operator, ['SLOWLOG', 'GET'])).toContain(LONG_POP.join());
 });
+
+test('a long call counts once among the sampled short calls of its command', () => {
+  const { world, client, operator } = withSet(600);
+  world.ask(operator, ['CONFIG', 'RESETSTAT']);
+  world.ask(client, LONG_POP);
+  const stats = () => world.ask(operator, ['INFO', 'commandstats', 'latencystats']);
+  const totalUs = () => Number(/cmdstat_spop:calls=\d+,usec=(\d+)/.exec(stats())?.[1]);
+  const longUs = totalUs();
+  expect(longUs).toBeGreaterThan(5000);
+  world.ask(client, ...Array.from({ length: 640 }, () => ['SPOP', FIRST]));
+  // Short commands take no time here.
+  expect(totalUs()).toBe(longUs);
+  expect(stats()).toMatch(/usec_spop:p50=1\.024,p99=1\.024,p99\.9=\d{4}/);
+  expect(world.ask(operator, ['LATENCY', 'HISTOGRAM', 'spop'])).toMatch(
+    /^spop,calls,641,histogram_usec,1,640,\d+,641$/,
+  );
+});
