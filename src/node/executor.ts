@@ -16,6 +16,7 @@ import type { Rest, Work } from './exec/work.ts';
 import type { WorkHost } from './exec/work-host.ts';
 import { WrongTypeError } from './exec/wrong-type.ts';
 import { servedSlotIn, sharesShard } from './cluster/key-slots.ts';
+import type { Span } from './observability/traces.ts';
 import type { Routing } from './routing/routing.ts';
 import type { NodeParts } from './node-parts.ts';
 
@@ -163,9 +164,10 @@ export class Executor {
   }
 
   /** Follows the handler, and runs the work that it has returned for one slice. */
-  #continue(call: Call, work: Rest, replyStart: number, isPart: boolean): Rest {
+  #continue(call: Call, work: Rest, replyStart: number, isPart: boolean, span?: Span): Rest {
     if (!isPart) {
-      if (work !== undefined || this.#node.atomic.isRunning) this.#finish(call, work, replyStart);
+      if (work !== undefined || this.#node.atomic.isRunning)
+        this.#finish(call, work, replyStart, span);
     } else if (work !== undefined) {
       const rest = runCommand(this.#node, call, work, replyStart);
       if (rest.next().done !== true) return rest;
@@ -173,7 +175,7 @@ export class Executor {
   }
 
   /** Runs the rest of a request atomically, and suspends it if it outlasts its slice. */
-  #finish(call: Call, work: Rest, replyStart: number): void {
+  #finish(call: Call, work: Rest, replyStart: number, span: Span | undefined): void {
     const node = this.#node;
     const { atomic } = node;
     if (work === undefined && atomic.endsAtOnce) {
@@ -190,7 +192,8 @@ export class Executor {
       atomic.claim.isPinning = call.command?.mayGrow === true;
     }
     const rest: Work = runRequest(node, call, work, replyStart);
-    if (rest.next().done !== true) node.suspensions.add(call, rest, replyStart);
+    if (rest.next().done !== true)
+      node.suspensions.add(call, span?.follow(call, rest) ?? rest, replyStart);
   }
 
   /** @param due the handler, or the work that it has returned */
@@ -204,15 +207,15 @@ export class Executor {
     const { runtime, traces, turn, monitors } = this.#node;
     const { clock } = runtime;
     const isOrdinary = !this.#isAlwaysTimed(call, command);
-    const endTrace = traces.isExpecting ? traces.begin(call, command) : undefined;
+    const span = traces.isExpecting ? traces.begin(call, command) : undefined;
     const startUs = (call.beganAtUs = clock.monotonicUs());
     const { atomic } = this.#node;
     const work = typeof due === 'function' ? this.#attempt(call, due, isPart) : due;
-    const rest = this.#continue(call, work, replyStart, isPart);
+    const rest = this.#continue(call, work, replyStart, isPart, span);
     const endUs = clock.monotonicUs();
     const durationUs = endUs - startUs;
     turn.timed(startUs, endUs);
-    endTrace?.(call, durationUs);
+    span?.ran(call, durationUs);
     const isExecLater = command.isExec && this.#node.atomic !== atomic;
     if (monitors.isUsed && !awaitsMemory(call) && !isExecLater) monitors.executed(call, command);
     // A command that takes several turns is recorded when it ends, with its total time.

@@ -1,5 +1,8 @@
 /** What a node reports about a long request, and about the clients that wait for it. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import type { TracedCommand } from '../../../../model/index.ts';
+import type { CacheNode } from '../../../../node/index.ts';
+import { NodeWorld } from '../../../../../test/harness/simulated/node.ts';
 import {
   evalOf,
   FIRST,
@@ -102,4 +105,46 @@ test('a long call counts once among the sampled short calls of its command', () 
   expect(world.ask(operator, ['LATENCY', 'HISTOGRAM', 'spop'])).toMatch(
     /^spop,calls,641,histogram_usec,1,640,\d+,641$/,
   );
+});
+
+describe('the span of', () => {
+  const TRACE = ['TRACE.PARENT', `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`];
+
+  function spansOf(node: CacheNode): TracedCommand[] {
+    const spans: TracedCommand[] = [];
+    node.traces.sink = { spansSent: 0, spansLost: 0, record: (it) => void spans.push(it) };
+    return spans;
+  }
+
+  test('a suspended script has its whole time, its reads, its error and its replication', () => {
+    const world = new World();
+    const spans = spansOf(world.node());
+    world.begin([TRACE, longScript(1000, "redis.call('GET', KEYS[1]) error('late')")]);
+    world.untilEnd();
+    expect(spans).toMatchObject([{ command: 'EVAL', isFailed: true, hits: 1 }]);
+    expect(spans[0].durationUs).toBeGreaterThan(900_000);
+    expect(spans[0].replicatedUs).toBeGreaterThan(spans[0].durationUs);
+  });
+
+  test("a suspended script that only reads has no replication of another tenant's write", () => {
+    const world = new World();
+    const spans = spansOf(world.node());
+    world.begin([TRACE, evalOf(spin(400))]);
+    expect(world.ask(world.connect('other'), ['SET', FIRST, 'value'])).toBe('OK');
+    expect(spans).toEqual([]);
+    world.untilEnd();
+    expect(spans.map(({ replicatedUs }) => replicatedUs)).toEqual([undefined]);
+  });
+
+  test('a long read covers all its slices', () => {
+    const world = new NodeWorld({ tickUs: 200 });
+    const spans = spansOf(world.cacheNode);
+    const ask = world.mainClient.asker(500);
+    ask('SADD', FIRST, ...MEMBERS);
+    ask(...TRACE);
+    ask('SMEMBERS', FIRST);
+    const slicesUs = /cmdstat_smembers:calls=1,usec=(\d+)/.exec(ask('INFO', 'commandstats'))?.[1];
+    expect(spans).toMatchObject([{ command: 'SMEMBERS', hits: 1 }]);
+    expect(spans[0].durationUs).toBeGreaterThan(Number(slicesUs));
+  });
 });
