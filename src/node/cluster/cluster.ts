@@ -47,7 +47,7 @@ import { listenAndJoin } from './listen.ts';
 import { MetaLink } from './meta-link.ts';
 import { Durability, mustStay } from '../replication/durability.ts';
 import { GracefulShutdown, isHeldUp } from './graceful-shutdown.ts';
-import { dismissProxies } from './dismiss-proxies.ts';
+import { dismissProxies, whenProxiesClosed } from './dismiss-proxies.ts';
 import { Publications } from './publications.ts';
 import { replicationOptionsOf } from './replication-options.ts';
 import { ReplicaEndpoint } from './replica-endpoint.ts';
@@ -259,8 +259,15 @@ export class Cluster {
 
   #end(done: () => void): void {
     this.#gates.waiters.releaseAll();
+    // Proxies that reconnect are refused from now on.
     this.#hasEnded = true;
-    dismissProxies(this.#node.sessions.values(), this.featureVersion);
+    const dismissed = dismissProxies(this.#node.sessions.values(), this.featureVersion);
+    // Their last replies needed the lease. No write may begin during the wait.
+    this.link?.lease.giveUp();
+    whenProxiesClosed(this.#runtime.timers, dismissed, () => this.#leave(done));
+  }
+
+  #leave(done: () => void): void {
     this.#regularReports.flush(this.link?.reports, this.clockUs(), this.#runtime.clock.wallUs());
     this.#roles.witness.stop();
     this.outage.close();

@@ -22,7 +22,7 @@ for (const [obstacle, first] of Object.entries(OBSTACLES)) {
     behind.send(...write);
     const { sessions } = world.cacheNode;
     world.until(() => [...sessions.values()].some(({ isBlocked }) => isBlocked));
-    const dismiss = (): void => dismissProxies(sessions.values(), 4);
+    const dismiss = (): void => void dismissProxies(sessions.values(), 4);
     world.simulation.step(world.process('node'), 'test', dismiss);
     world.run(200);
     reader.replies.length = 0;
