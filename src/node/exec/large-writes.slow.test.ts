@@ -94,3 +94,31 @@ test.each(['SET d @', 'HSET d f @'])('%s evicts few large keys without a lock', 
   }
   expect(domain.evicted).toBeGreaterThan(500);
 });
+
+test.each(['alone', 'in a transaction'])(
+  'a write %s relies on the few victims of a new volatile policy only once all are known',
+  (way) => {
+    const world = new NodeWorld({ tickUs: 500 });
+    const ask = world.mainClient.asker(20_000);
+    const { engine, databases, settings } = world.cacheNode;
+    const domain = databases.of({ namespace: undefined }).get(0) ?? assert.fail();
+    const piece = 'x'.repeat(500_000);
+    for (let at = 0; at < 12; at++) ask('SET', `volatile:${at}`, piece, 'EX', '9000');
+    for (let at = 0; engine.allocator.isFreeFor(domain, 100_000); at++)
+      store(engine, domain, `${at}`, Buffer.alloc(8));
+    const write = ['RPUSH', 'd', ...Array.from({ length: 9 }, () => piece)];
+    if (way !== 'alone') for (const request of [['MULTI'], write]) ask(...request);
+    world.mainClient.replies.length = 0;
+    // Less than the migration takes.
+    settings.scriptMsMax = settings.scriptHardMsMax = 700;
+    engine.setPolicy(domain, 'volatile-lru');
+    const change = domain.policy;
+    world.request(...(way === 'alone' ? write : ['EXEC']));
+    for (let left = 1e6; left > 0 && world.mainClient.replies.length === 0; left--) {
+      world.simulation.queue.runNext();
+      assert(domain.evicted === 0 || domain.policy !== change);
+    }
+    expect(world.mainClient.replies).toEqual(['9']);
+    expect(domain.evicted).toBeGreaterThan(5);
+  },
+);

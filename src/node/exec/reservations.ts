@@ -11,7 +11,7 @@ import { ERRORS } from './errors.ts';
 import { andThen, BYTES_AT_ONCE, ITEMS_AT_ONCE, STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
-type ReservingHost = Pick<WorkHost, 'suspensions'>;
+type ReservingHost = Pick<WorkHost, 'atomic' | 'suspensions'>;
 
 /** It may first wait for locks that keep memory from it. Returns false after an error reply. */
 export function* reserveMemory(
@@ -29,7 +29,7 @@ export function* reserveMemory(
 /** The same without a reply, and without waiting first. */
 export function* reserve(
   call: Call,
-  { suspensions }: ReservingHost,
+  { atomic, suspensions }: ReservingHost,
   bytes: number,
   certainBytes: number,
 ): Work<boolean> {
@@ -37,7 +37,8 @@ export function* reserve(
   const { allocator } = call.engine;
   if (bytes <= 0) return true;
   allocator.claim.pinCommandKeys();
-  while (call.engine.uncoverVictims(domain, bytes)) yield;
+  // That is the node's work, so no time limit may cut a transaction or script for it.
+  for (; call.engine.uncoverVictims(domain, bytes); yield) atomic.budget.restartTime();
   while (allocator.expireFor(domain, bytes + allocator.claim.keptBytes)) yield;
   if (!allocator.claimBytes(domain, Math.ceil(bytes), certainBytes)) return false;
   for (let freed = STEP_BYTES; freed <= certainBytes; freed += STEP_BYTES) {
