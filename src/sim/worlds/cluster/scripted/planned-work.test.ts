@@ -59,7 +59,12 @@ class Run extends WarmWorld {
     cluster.run(300);
     load.isOn = false;
     this.#untilHealthy();
-    for (let tick = 0; tick < 50 && load.outstanding.length > 0; tick++) cluster.run(100);
+    // The workers pause between jobs, so the time for a backlog depends on its size.
+    for (let idle = 0; idle < 50 && load.outstanding.length > 0;) {
+      const { jobs } = load;
+      cluster.run(100);
+      idle = load.jobs > jobs ? 0 : idle + 1;
+    }
     assert.deepEqual([...load.faults, ...load.outstanding], [], `after ${work}`);
     const mayDisconnect =
       work === 'proxy stop' || (work === 'cluster stop' && this.#home === QUEUE);
