@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EFFORT } from '../../../../test/harness/effort.ts';
 import { dumpWith, listpackOf } from '../../../../test/harness/dumps.ts';
-import { Engine, Journal } from '../../../engine/index.ts';
+import { type Engine, Journal } from '../../../engine/index.ts';
 import { DumpWriter } from '../../../base/rdb/index.ts';
 import { withView } from '../../../base/runtime/index.ts';
 import { EffectReader } from '../../replication/effects.ts';
@@ -124,13 +124,12 @@ test('a replica gets the elements and the expiry of a restored collection', () =
       const effect = new EffectReader();
       expect(effect.next(bytes, 0, bytes.length)).toBe(bytes.length);
       expect(effect.deadlineMs).toBe(4_102_444_800_000);
-      const random = { uint32: () => 7, bytes: (count: number) => new Uint8Array(count) };
-      const replica = new Engine({ memoryBytes: 1024 ** 2, random });
-      const domain = replica.addDomain(0, 'lru');
-      const { keyStart, keyLength, valueStart } = effect;
-      replica.collections.apply(domain, bytes, keyStart, keyLength, valueStart, bytes.length, 0);
+      // The same engine, because the order of a large hash or set depends on its random seed.
       const { engine, defaultDomain } = world.cacheNode;
-      expect(described(replica, domain)).toBe(described(engine, defaultDomain));
+      const domain = engine.addDomain(99, 'lru');
+      const { keyStart, keyLength, valueStart } = effect;
+      engine.collections.apply(domain, bytes, keyStart, keyLength, valueStart, bytes.length, 0);
+      expect(described(engine, domain)).toBe(described(engine, defaultDomain));
     }),
     { numRuns: 30 * EFFORT },
   );
