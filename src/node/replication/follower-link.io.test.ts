@@ -76,26 +76,31 @@ it('retries after connection attempts that get no response', async () => {
   expect(attempts).toBe(3);
 }, 20_000);
 
-it('applies only data from the current epoch of the shard', async () => {
-  const runtime = createRuntime({ log: { level: 'silent' } });
-  const [shard] = mapOf(3, [SOURCE]).shards;
-  const held = new HeldShard(shard, 'replica', new BacklogPool(1024, () => {}));
-  const data = (epoch: number, effects: string) => {
-    const table = new OutputBuffer(64);
-    writeRow(table, shard.id, epoch, 0, effects.length, true);
-    return ['DATA', table.view(), Buffer.from(effects)] as const;
-  };
-  const listener = await listen(runtime.network, (connection) => {
-    const out = new OutputBuffer(1024);
-    writeFrame(out, ['WELCOME', REPLICATION_VERSION, SOURCE]);
-    for (const epoch of [2, 4, 3]) writeFrame(out, data(epoch, `of epoch ${epoch}`));
-    connection.start({ onData() {}, onDrain() {}, onEnd() {}, onClose() {} });
-    connection.send(out);
-  });
-  const applied: string[] = [];
-  const link = new FollowerLink(hostOf(runtime, applied), SOURCE, listener.address);
-  onTestFinished(() => link.close());
-  link.follow(held);
-  await expect.poll(() => applied.at(-1)).toBe('of epoch 3');
-  expect(applied).toEqual(['of epoch 3']);
-});
+it.each([false, true])(
+  'applies only data from the current epoch of the shard; early ASK: %s',
+  async (asksEarly) => {
+    const runtime = createRuntime({ log: { level: 'silent' } });
+    const [shard] = mapOf(3, [SOURCE]).shards;
+    const held = new HeldShard(shard, 'replica', new BacklogPool(1024, () => {}));
+    const data = (epoch: number, effects: string) => {
+      const table = new OutputBuffer(64);
+      writeRow(table, shard.id, epoch, 0, effects.length, true);
+      return ['DATA', table.view(), Buffer.from(effects)] as const;
+    };
+    const listener = await listen(runtime.network, (connection) => {
+      const out = new OutputBuffer(1024);
+      // As a primary of 0.2.0 does.
+      if (asksEarly) writeFrame(out, ['ASK']);
+      writeFrame(out, ['WELCOME', REPLICATION_VERSION, SOURCE]);
+      for (const epoch of [2, 4, 3]) writeFrame(out, data(epoch, `of epoch ${epoch}`));
+      connection.start({ onData() {}, onDrain() {}, onEnd() {}, onClose() {} });
+      connection.send(out);
+    });
+    const applied: string[] = [];
+    const link = new FollowerLink(hostOf(runtime, applied), SOURCE, listener.address);
+    onTestFinished(() => link.close());
+    link.follow(held);
+    await expect.poll(() => applied.at(-1)).toBe('of epoch 3');
+    expect(applied).toEqual(['of epoch 3']);
+  },
+);

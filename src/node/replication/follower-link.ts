@@ -315,6 +315,8 @@ export class FollowerLink {
   }
 
   #takeWelcome(frame: Frame): string | undefined {
+    // A primary of 0.2.0 may send it before it has read `HELLO`.
+    if (frame.name === 'ASK') return undefined;
     if (frame.name !== 'WELCOME') return frame.name === 'REFUSED' ? frame.text(3) : 'no WELCOME';
     if (frame.text(2) !== this.node) return 'another node answers at that address';
     this.#isWelcome = true;

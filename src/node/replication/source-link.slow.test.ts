@@ -1,7 +1,10 @@
+import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
 import { asShardId, SLOT_COUNT, slotOfKey, type Namespace, type Push } from '../../model/index.ts';
 import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
 import { FIRST_EPOCH, NodeWorld } from '../../../test/harness/simulated/node.ts';
+import { REPLICATION_PORT } from '../../../test/harness/simulated/world.ts';
+import type { Connection } from '../../base/runtime/index.ts';
 import { KNOWS_COLLECTIONS, KNOWS_ONE_SHARD, KNOWS_POLLS } from './frames.ts';
 
 /** Keys of the first and of the second of two shards. */
@@ -260,4 +263,24 @@ describe('full syncs', () => {
     expect(world.sent('COPIED').map(([, shard]) => shard)).toEqual(['1', '0']);
     expect(copied(world, keysOf(0, 20))).toBeGreaterThan(20);
   });
+});
+
+test('a connection gets no frame before its greeting, although writes wait for a replica', () => {
+  const world = new NodeWorld({ isReplicated: true, ack: 'replica' });
+  world.follow([0], FIRST_EPOCH);
+  let received = 0;
+  const onConnect = (connection: Connection): void =>
+    connection.start({
+      onData: (_, start, end) => void (received += end - start),
+      ...{ onDrain() {}, onEnd() {}, onClose() {} },
+    });
+  world.spawn('newcomer', ({ network }) =>
+    network.connect({ host: 'node', port: REPLICATION_PORT }, { onConnect, onError: assert.fail }),
+  );
+  world.run(5);
+  world.request('SET', 'k', 'v');
+  world.request('WAIT', '1', '0');
+  world.run(200);
+  expect(world.sent('ASK')).not.toEqual([]);
+  expect(received).toBe(0);
 });

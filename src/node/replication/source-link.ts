@@ -403,7 +403,8 @@ export class SourceLink {
 
   /** Sends pending data, then requests an acknowledgement. */
   ask(): void {
-    this.#isAsking = true;
+    // `WELCOME`, or the answer to a call, must be the first frame.
+    this.#isAsking = this.node !== undefined;
     this.pumpNow();
   }
 
