@@ -4,7 +4,7 @@
  */
 import { CachectlError } from '../model/errors.ts';
 import type { Reply } from '../base/resp/index.ts';
-import type { ClientRuntime, Timer } from '../base/runtime/index.ts';
+import type { ClientRuntime } from '../base/runtime/index.ts';
 import { type CallSettings, type Key, NO_SETTINGS } from './call-options.ts';
 import { CHANNELS, traceCall } from './channels.ts';
 import { type ClientEvent, Events } from './events.ts';
@@ -185,20 +185,25 @@ export class Calls {
     const { clock, timers } = this.#runtime;
     const { signal, timeoutMs = this.#timeoutMs } = settings;
     const deadlineUs = clock.monotonicUs() + timeoutMs * 1000;
-    let timer: Timer | undefined;
-    new Promise<void>((onDone, onError) => {
-      const own = { resolve: onDone, reject: onError };
-      const caller = signal === undefined ? own : untilAborted<void, unknown>(signal, own);
-      timer = timers.after(timeoutMs, () => caller.reject(deletionTimedOut()));
-      first.then(caller.resolve, caller.reject);
-      if (signal?.aborted === true) caller.reject(signal.reason);
-    })
-      .finally(() => timer?.cancel())
-      .then(() => {
-        const leftMs = Math.max(0, deadlineUs - clock.monotonicUs()) / 1000;
-        return this.call(key, args, { signal, timeoutMs: leftMs }, read, resolve, reject);
-      })
-      .catch(reject);
+    let isWaiting = true;
+    const end = (then: () => void): void => {
+      timer.cancel();
+      if (isWaiting) then();
+      isWaiting = false;
+    };
+    const own = {
+      resolve: () =>
+        end(() => {
+          const leftMs = Math.max(0, deadlineUs - clock.monotonicUs()) / 1000;
+          this.call(key, args, { signal, timeoutMs: leftMs }, read, resolve, reject);
+        }),
+      reject: (error: CachectlError) => end(() => reject(error)),
+    };
+    const caller = signal === undefined ? own : untilAborted<void, CachectlError>(signal, own);
+    const timer = timers.after(timeoutMs, () => caller.reject(deletionTimedOut()));
+    // A single step, so that calls keep their order with those that wait without a time limit.
+    first.then(caller.resolve, caller.reject).catch(reject);
+    if (signal?.aborted === true) throw signal.reason;
   }
 
   /** Rejects new calls, and waits for those in flight. */

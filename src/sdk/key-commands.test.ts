@@ -17,16 +17,17 @@ const WRITES = Object.keys(CALLS).filter((name) => !READS.includes(name));
 
 /** The key still has its value, and the node is paused. */
 async function afterFailedDeletion() {
+  const callsPerNodeMax = 8;
   const world = new SdkWorld();
   const options = {
     seeds: ['node:7400'],
     timeout: 1000,
     onReadError: 'throw',
-    callsPerNodeMax: 1,
+    callsPerNodeMax,
   } as const;
   const cache = await world.settled(CacheClient.connect(world.runtime, options));
   await world.settled(cache.set('k', '7'));
-  const inFlight = cache.get('other');
+  const inFlight = Promise.all(Array.from({ length: callsPerNodeMax }, () => cache.get('other')));
   const code = 'ERR_CACHECTL_OVERLOADED';
   await expect(cache.delete('k', { keepTrying: true })).rejects.toMatchObject({ code });
   await world.settled(inFlight);
@@ -62,4 +63,22 @@ test.each(WRITES)('the retry does not undo %s', async (name) => {
   await world.settled(CALLS[name](cache));
   await world.pass(6000);
   expect(String(await world.settled(cache.get('k')))).toBe('1');
+});
+
+test.each(WRITES)('%s outlasts a retry that times out first', async (name) => {
+  const { world, cache } = await afterFailedDeletion();
+  await world.pass(1000);
+  const written = CALLS[name](cache);
+  await world.pass(400);
+  world.node.resume();
+  await world.settled(written);
+  expect(String(await world.settled(cache.get('k')))).toBe('1');
+});
+
+test.each(['set', 'incr'])('later calls do not overtake %s', async (name) => {
+  const { world, cache } = await afterFailedDeletion();
+  world.node.resume();
+  const calls = [CALLS[name](cache), cache.lookup('k'), cache.delete('k'), cache.get('k')];
+  const [, found, ...rest] = await world.settled(Promise.all(calls));
+  expect([found, ...rest]).toMatchObject([{ state: 'hit' }, true, undefined]);
 });

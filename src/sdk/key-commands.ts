@@ -119,7 +119,9 @@ export class KeyCommands {
         if (keepTrying && TROUBLE.has(error.code)) this.#writes.removeLater(String(key));
         reject(error);
       };
-      this.#calls.call(key, ['DEL', key], settings, integerOf, onReply, onError);
+      // It must not overtake an earlier write that waits.
+      const awaited = this.#writes.awaitedDeletion(key);
+      this.#calls.callAfter(awaited, key, ['DEL', key], settings, integerOf, onReply, onError);
     });
   }
 

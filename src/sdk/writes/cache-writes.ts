@@ -85,6 +85,11 @@ export class CacheWrites {
       : this.#invalidations.runNow(tag, this.#deleteTag);
   }
 
+  /** The `deleteOverdue` that calls on the key are waiting for, if any. */
+  awaitedDeletion(key: string | Uint8Array): Promise<void> | undefined {
+    return typeof key === 'string' ? this.#removals.awaited(key) : undefined;
+  }
+
   readonly #deleteKey = (key: string): Promise<void> => this.#values.remove(key);
   readonly #deleteTag = (tag: string): Promise<void> => this.#values.tags.invalidate([tag]);
 

@@ -27,17 +27,19 @@ test('a task that is added again while it runs is run once more', async () => {
   expect(runs).toHaveLength(2);
 });
 
-test('an urgent retry joins the one in flight, which could otherwise follow the next write', async () => {
+test('an urgent retry waits for the one in flight, which could otherwise follow the next write', async () => {
   const timers = { after: () => ({ cancel: () => {} }), defer: () => {} };
-  const runs: Array<() => void> = [];
-  const run = () => new Promise<void>((resolve) => runs.push(resolve));
-  const removals = new UntilDone(timers, run);
+  const periodic = Promise.withResolvers<void>();
+  const removals = new UntilDone(timers, () => periodic.promise);
   removals.add('key', undefined);
   const flushed = removals.flush();
-  const urgent = removals.runNow('key', run);
-  expect(runs).toHaveLength(1);
-  runs[0]();
+  const order: string[] = [];
+  const urgent = removals.runNow('key', async () => {})?.then(() => order.push('urgent'));
+  await new Promise((resolve) => setImmediate(resolve));
+  order.push('periodic');
+  periodic.reject(new Error('its failure does not matter'));
   await flushed;
   await urgent;
-  expect(removals.runNow('key', run)).toBeUndefined();
+  expect(order).toEqual(['periodic', 'urgent']);
+  expect(removals.runNow('key', async () => {})).toBeUndefined();
 });

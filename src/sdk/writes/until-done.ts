@@ -11,8 +11,9 @@ const PAUSE_MS_MAX = 5_000;
 
 interface Entry<About> {
   readonly about: About;
-  /** The attempt in flight. A second one could take effect after what the caller does next. */
-  running?: Promise<void> | undefined;
+  /** The attempts in flight: the periodic one, and the one that callers wait for. */
+  periodic?: Promise<void> | undefined;
+  urgent?: Promise<void> | undefined;
 }
 
 export class UntilDone<About = undefined> {
@@ -46,18 +47,21 @@ export class UntilDone<About = undefined> {
   /** Retries a pending key now, with `run` as the action. Returns undefined if it is not pending. */
   runNow(key: string, run: (key: string) => Promise<void>): Promise<void> | undefined {
     const entry = this.#keys.size === 0 ? undefined : this.#keys.get(key);
-    return entry && this.#attempt(key, entry, run);
+    if (entry === undefined) return undefined;
+    // A periodic attempt may be about to time out. Or it may take effect after the caller's next write.
+    entry.urgent ??= Promise.all([run(key), entry.periodic?.catch(() => {})])
+      .then(() => this.#done(key, entry))
+      .finally(() => (entry.urgent = undefined));
+    return entry.urgent;
   }
 
-  #attempt(
-    key: string,
-    entry: Entry<About>,
-    run: (key: string, about: About) => Promise<void>,
-  ): Promise<void> {
-    entry.running ??= run(key, entry.about)
-      .then(() => void (this.#keys.get(key) === entry && this.#keys.delete(key)))
-      .finally(() => (entry.running = undefined));
-    return entry.running;
+  /** The result of `runNow`, while callers wait for it. */
+  awaited(key: string): Promise<void> | undefined {
+    return this.#keys.size === 0 ? undefined : this.#keys.get(key)?.urgent;
+  }
+
+  #done(key: string, entry: Entry<About>): void {
+    if (this.#keys.get(key) === entry) this.#keys.delete(key);
   }
 
   /** Makes one more attempt without the pause. It does not reject. */
@@ -83,7 +87,14 @@ export class UntilDone<About = undefined> {
   async #runSome(): Promise<void> {
     const some = Array.from(this.#keys).slice(0, PORTION_MAX);
     const outcomes = await Promise.allSettled(
-      some.map(async ([key, entry]) => this.#attempt(key, entry, this.#run)),
+      some.map(async ([key, entry]) => {
+        if (entry.urgent !== undefined) return entry.urgent;
+        await (entry.periodic ??= this.#run(key, entry.about).finally(
+          () => (entry.periodic = undefined),
+        ));
+        // Otherwise a new caller would overtake those that wait.
+        if (entry.urgent === undefined) this.#done(key, entry);
+      }),
     );
     const isDone = outcomes.some(({ status }) => status === 'fulfilled');
     this.#pauseMs = isDone ? PAUSE_MS_FIRST : Math.min(PAUSE_MS_MAX, this.#pauseMs * 2);
