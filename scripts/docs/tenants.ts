@@ -63,7 +63,7 @@ Keep the default for a cache, and take \`noeviction\` for data that you cannot r
 | \`volatile-ttl\` | The key that expires soonest | TTLs that reflect importance |
 | \`noeviction\` | Nothing; writes get \`-OOM\` | [Job queues](job-queues.md), locks and sessions |
 
-[Memory advice](#memory-advice) compares \`tinylfu\`, \`lru\` and \`lfu\` on your traffic, and \`tenant update --policy\` switches a running tenant. Nodes then reorder its keys in the background. Until they finish, a new \`volatile\` policy may evict recent keys first, and if fewer than about one in 4,000 keys has a TTL, a full node can answer \`OOM\`, also within a script. A write that must evict many megabytes may wait for them.
+[Memory advice](#memory-advice) compares \`tinylfu\`, \`lru\` and \`lfu\` on your traffic, and \`tenant update --policy\` switches a running tenant. Nodes then reorder its keys in the background. Until they finish, a new \`volatile\` policy may evict recent keys first, and if fewer than about one in 4,000 keys has a TTL, a full node can answer \`OOM\`, also within a script. With fewer than one in 256, a write of over 1 MiB that needs its keys evicted first completes the reordering, and blocks its own namespace meanwhile: about a second for a million keys.
 
 ## Isolation
 

@@ -103,7 +103,12 @@ export class Capacity {
 
   /** Whether the domain's own namespace would be evicted from for `bytes`. */
   paysItself(domain: Domain, bytes: number): boolean {
-    return this.#evictor.victimFor(domain, bytes).account === domain.account;
+    return this.payerOf(domain, bytes) === domain.account;
+  }
+
+  /** The account that would be evicted from first for `bytes`. */
+  payerOf(domain: Domain, bytes: number): Domain['account'] {
+    return this.#evictor.victimFor(domain, bytes).account;
   }
 
   /** Whether a large write would be evicted at once, because it alone exceeds that rest. */

@@ -176,8 +176,13 @@ export class Engine {
 
   /** Call until it returns false before a write relies on evicting for `bytes`: see `PolicyChanges`. */
   uncoverVictims(domain: Domain, bytes: number): boolean {
-    if (bytes <= DEFERRED_BYTES_MAX || this.allocator.isFreeFor(domain, bytes)) return false;
-    return this.#registry.policyChanges.uncoverVictims();
+    const { policyChanges } = this.#registry;
+    if (!policyChanges.isBehind || bytes <= DEFERRED_BYTES_MAX) return false;
+    if (this.allocator.isFreeFor(domain, bytes)) return false;
+    return policyChanges.uncoverVictims([
+      domain.account,
+      this.allocator.capacity.payerOf(domain, bytes),
+    ]);
   }
 
   /** Whether the data set is too large for keys to stay in the CPU cache. */

@@ -266,6 +266,30 @@ describe('incremental flushes and policy changes', () => {
     expect(fresh.filter((key) => engine.find(domain, key, 0, key.length) === 0)).toEqual([]);
   });
 
+  it('are completed only for a write that needs their keys evicted', () => {
+    const engine = new Engine({ memoryBytes: 16 * MIB, random: sequence(3) });
+    const [changing, writer] = [0, 1].map((id) => engine.addDomain(id, 'lru'));
+    for (let number = 0; number < 5000; number++) {
+      const key = Buffer.from(`${number}`);
+      const length = number === 0 ? 4 * MIB : 10;
+      engine.set(
+        changing,
+        key,
+        0,
+        key.length,
+        Buffer.alloc(length),
+        0,
+        length,
+        number === 0 ? 2e12 : 0,
+      );
+    }
+    engine.setPolicy(changing, 'volatile-lru');
+    writer.account.bytesMax = MIB;
+    expect(engine.uncoverVictims(writer, 2 * MIB)).toBe(false);
+    changing.account.bytesMax = 5 * MIB;
+    expect(engine.uncoverVictims(changing, 2 * MIB)).toBe(true);
+  });
+
   it('allow more flushes than there are spare domain IDs @all', () => {
     const engine = new Engine({ memoryBytes: 2 * MIB, random: sequence(3) });
     const value = Buffer.alloc(10, 'v');

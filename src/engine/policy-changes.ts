@@ -59,12 +59,16 @@ export class PolicyChanges implements HousekeepingJob {
   }
 
   /**
-   * Advances the change of a domain whose few victims a search may miss, although they count as
+   * Advances the change of a payer's domain whose few victims a search may miss, although they count as
    * evictable. Returns false if there is none.
    */
-  uncoverVictims(): boolean {
+  uncoverVictims(payers: ReadonlyArray<Domain['account']>): boolean {
     const domain = this.#domains.find(
-      (it) => !it.evictsAnyKey && it.evictableBytes > 0 && it.volatileItems * RARE < it.items,
+      (it) =>
+        payers.includes(it.account) &&
+        !it.evictsAnyKey &&
+        it.evictableBytes > 0 &&
+        it.volatileItems * RARE < it.items,
     );
     for (let left = UNCOVERED_BUCKETS; left > 0 && domain?.policy instanceof PolicyChange; left--)
       this.#step(domain, domain.policy);
