@@ -4,6 +4,9 @@ import type { NodeStats } from '../stats/stats.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import { QueuedReads, type RequestTimes, type TimedRead } from './request-times.ts';
 
+/** A client whose replies are off is never sent any. */
+const UNSENT_MAX = 256;
+
 export interface TrafficHost {
   readonly stats: Pick<NodeStats, 'outputBytes'>;
   /** Undefined: the node is standalone. */
@@ -61,7 +64,8 @@ export abstract class SessionTraffic {
   #takeQueued(queued: QueuedReads, bytesLeft: number): void {
     const before = this.#timed;
     this.#timed = queued.next(bytesLeft, before);
-    if (this.#timed !== before && before?.isUnsent === true) (this.#unsent ??= []).push(before);
+    const isLeft = this.#timed !== before && before?.isUnsent === true;
+    if (isLeft && (this.#unsent?.length ?? 0) < UNSENT_MAX) (this.#unsent ??= []).push(before);
     if (bytesLeft === 0) this.#queued = undefined;
   }
 
