@@ -5,6 +5,7 @@
 import {
   FIRST_FEATURE_VERSION,
   hasFeature,
+  holders,
   nodeIdOfName,
   roleOf,
   type NodeFacts,
@@ -242,6 +243,7 @@ export class Cluster {
       this.#sizes.items(shard) > 0 || this.#node.suspensions.mayChange(shard);
     return new GracefulShutdown({
       timers: this.#runtime.timers,
+      log: this.#runtime.log,
       routing: this.routing,
       link: this.link,
       clients: new LastClients(this.#node, this.#forwarders, this.clockUs()),
@@ -264,7 +266,12 @@ export class Cluster {
     const dismissed = dismissProxies(this.#node.sessions.values(), this.featureVersion);
     // Their last replies needed the lease. No write may begin during the wait.
     this.link?.lease.giveUp();
-    whenProxiesClosed(this.#runtime.timers, dismissed, () => this.#leave(done));
+    // A node that shares a shard with this one counts on its copy until it has left.
+    const isCountedOn = this.routing.map.shards
+      .map(holders)
+      .some((nodes) => nodes.length > 1 && nodes.includes(this.self));
+    if (isCountedOn) this.#leave(done);
+    else whenProxiesClosed(this.#runtime.timers, dismissed, () => this.#leave(done));
   }
 
   #leave(done: () => void): void {

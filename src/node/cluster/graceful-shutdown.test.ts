@@ -8,6 +8,7 @@ const [self, other] = [idOf('a'), idOf('b')];
 
 let queue: EventQueue;
 let asked: ShardId[];
+let logged: string[];
 let redirectedAtMs: number | undefined;
 let endedAtMs: number | undefined;
 let mustStay: boolean;
@@ -19,11 +20,12 @@ let learn: (...primaries: readonly NodeId[]) => void;
 beforeEach(() => {
   queue = new EventQueue();
   asked = [];
+  logged = [];
   redirectedAtMs = undefined;
   endedAtMs = undefined;
   mustStay = isHeldUp = false;
   givesAwayAtMs = undefined;
-  const routing = { self, map: mapOf(1, [self, self, self], [self, other]) };
+  const routing = { self, nodes: new Map(), map: mapOf(1, [self, self, self], [self, other]) };
   const gracefulShutdown = new GracefulShutdown({
     timers: {
       after: (delayMs, callback) => {
@@ -32,6 +34,7 @@ beforeEach(() => {
       },
       defer: (callback) => void queue.schedule(0, callback),
     },
+    log: { write: (level) => void logged.push(level) },
     routing,
     link: { switchAway: (shard) => void asked.push(shard) },
     clients: {
@@ -93,10 +96,12 @@ test('a node with no successor stays up until its data is replicated', () => {
   mustStay = false;
   queue.runUntil(12_000_000);
   expect(endedAtMs).toBeGreaterThan(10_000);
+  expect(logged).toEqual([]);
 });
 
 test('shutdown times out if no other node takes the data', () => {
   mustStay = true;
   queue.runUntil(30_000_000);
   expect(endedAtMs).toBe(23_000);
+  expect(logged).toEqual(['warn']);
 });

@@ -1,15 +1,19 @@
 /**
  * A node's graceful shutdown. It hands each of its primary shards to a replica, which loses no
- * writes. If it has the last copy of a shard, or a tenant's writes would have too few replicas
- * without it, it waits until other nodes have copied its data. It then keeps redirecting briefly so
- * that clients move away, and finally sends away those that use only pipelines.
+ * writes. If it still leads a shard, or a tenant's writes would have too few replicas without it,
+ * it waits until other nodes have copied its data. It then keeps redirecting briefly so that
+ * clients move away, and finally sends away those that use only pipelines.
+ *
+ * Nodes do not know which others are stopping, so it may be handed a shard meanwhile, and then waits
+ * for copies too. If it leaves before it learns of that shard, the node that handed it over is still
+ * there to get it back.
  *
  * If all nodes stop together, soon none can take a shard over. So it waits only briefly after each
- * handover, and only for the shards that it had at the start. Time in which a long request or its
- * replication holds a shard up does not count, or acknowledged writes would be lost.
+ * handover. Time in which a long request or its replication holds a shard up does not count, or
+ * acknowledged writes would be lost.
  */
 import type { ShardId } from '../../model/index.ts';
-import type { Timer, Timers } from '../../base/runtime/index.ts';
+import type { Log, Timer, Timers } from '../../base/runtime/index.ts';
 import type { LastClients } from '../client-compat/last-clients.ts';
 import type { MetaLink } from './meta-link.ts';
 import type { Replication } from '../replication/index.ts';
@@ -31,7 +35,8 @@ const HELD_UP_TICKS = 30_000 / TICK_MS;
 
 export interface ShutdownHost {
   readonly timers: Timers;
-  readonly routing: Pick<Routing, 'self' | 'map'>;
+  readonly log: Log;
+  readonly routing: Pick<Routing, 'self' | 'map' | 'nodes'>;
   readonly link: Pick<MetaLink, 'switchAway'>;
   readonly clients: Pick<LastClients, 'redirect' | 'sendAway' | 'haveLeft'>;
   /** Whether it can hand shards over. If not, other nodes may have them already. */
@@ -56,9 +61,19 @@ export function isHeldUp(
   );
 }
 
+/** Whether it has a replica of a shard whose primary is down. That may be the last copy. */
+function awaitsFailover({ map, nodes, self }: ShutdownHost['routing']): boolean {
+  return map.shards.some(
+    ({ primary, replicas }) =>
+      replicas.includes(self) && (primary === null || nodes.get(primary)?.state === 'down'),
+  );
+}
+
 export class GracefulShutdown {
   readonly #host: ShutdownHost;
+  /** The shards whose handover is awaited. */
   readonly #shards = new Set<ShardId>();
+  #copyTicksLeft = COPY_TICKS;
   readonly #waiting: Array<() => void> = [];
   #phase: 'switching' | 'copying' | 'staying' | 'over' = 'switching';
   #timer: Timer | undefined;
@@ -97,6 +112,7 @@ export class GracefulShutdown {
   mapChanged(): void {
     const { map, self } = this.#host.routing;
     for (const { id, primary } of map.shards) if (primary !== self) this.#left(id);
+    if (this.#phase === 'staying' && this.#host.mustStay()) this.#copy();
   }
 
   #left(shard: ShardId): void {
@@ -126,20 +142,29 @@ export class GracefulShutdown {
   #switched(stayMs: number): void {
     if (this.#phase !== 'switching') return;
     this.#host.clients.redirect();
-    if (!this.#host.mustStay()) {
-      this.#stay(stayMs);
-      return;
-    }
-    this.#phase = 'copying';
-    this.#host.giveCopiesAway();
-    this.#stayOnceCopied(COPY_TICKS);
+    if (this.#host.mustStay()) this.#copy();
+    else this.#stay(stayMs);
   }
 
-  #stayOnceCopied(checks: number): void {
+  #copy(): void {
+    this.#phase = 'copying';
+    this.#host.giveCopiesAway();
+    this.#stayOnceCopied();
+  }
+
+  #stayOnceCopied(): void {
     this.#timer?.cancel();
     if (!this.#host.mustStay()) this.#stay(STAY_MS);
-    else if (checks === 0) this.#part();
-    else this.#timer = this.#host.timers.after(TICK_MS, () => this.#stayOnceCopied(checks - 1));
+    else if (this.#copyTicksLeft-- <= 0) this.#partUncopied();
+    else this.#timer = this.#host.timers.after(TICK_MS, () => this.#stayOnceCopied());
+  }
+
+  #partUncopied(): void {
+    this.#host.log.write(
+      'warn',
+      `shutdown: other nodes have not taken over this node's shards within ${COPY_MS / 1000} s, so keys may be lost or writes refused. Drain a node before you stop it.`,
+    );
+    this.#part();
   }
 
   #stay(forMs: number): void {
@@ -152,8 +177,9 @@ export class GracefulShutdown {
   }
 
   #partOnceLeft(checks: number): void {
-    const { timers, clients } = this.#host;
-    if ((checks <= 0 || clients.haveLeft()) && !this.#isHeldUp()) this.#part();
+    const { timers, clients, routing } = this.#host;
+    const isReady = checks <= 0 || (clients.haveLeft() && !awaitsFailover(routing));
+    if (isReady && !this.#isHeldUp()) this.#part();
     else this.#timer = timers.after(TICK_MS, () => this.#partOnceLeft(checks - 1));
   }
 

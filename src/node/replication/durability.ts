@@ -34,10 +34,11 @@ interface EndingNode {
   readonly tenants: { all(): Iterable<{ readonly record: Tenant }> };
   readonly durability: Pick<Durability, 'copiesWanted'>;
   clockUs(): number;
+  hasLeader(): boolean;
 }
 
 /**
- * Whether a stopping node must wait until its data is copied: it has the last copy of a shard, or
+ * Whether a stopping node must wait until its data is copied: it may have a shard's last copy, or
  * some tenant's writes would be refused without it. False if no node could replace it, or if there
  * is no leader to arrange that.
  *
@@ -53,22 +54,27 @@ export function mustStay(
   const others = [...nodes.values()].filter(
     ({ id, state = 'up', weight }) => id !== self && state === 'up' && weight > 0,
   );
-  return hasLastCopy(node, hasData, others.length) || isNeeded(node, others.length);
+  return mayHaveLastCopy(node, hasData, others.length) || isNeeded(node, others.length);
 }
 
-/** Whether it leads a non-empty shard that should have replicas but has no live, synced one. */
-function hasLastCopy(
-  { routing, replication, durability }: EndingNode,
+/**
+ * Whether it leads a non-empty shard that should have replicas. They may be stopping too, so a live,
+ * synced one suffices only while there is no leader to move the shard.
+ */
+function mayHaveLastCopy(
+  node: EndingNode,
   hasData: (shard: ShardId) => boolean,
   others: number,
 ): boolean {
+  const { routing, replication, durability } = node;
   const { map, nodes, self } = routing;
   if (durability.copiesWanted === 1 || others === 0) return false;
   return map.shards.some(({ id, primary, replicas }) => {
     if (primary !== self || !hasData(id)) return false;
+    if (node.hasLeader()) return true;
     const followers = replication.held(id)?.followers;
     return !replicas.some(
-      (node) => nodes.get(node)?.state !== 'down' && followers?.get(node)?.isCaughtUp === true,
+      (other) => nodes.get(other)?.state !== 'down' && followers?.get(other)?.isCaughtUp === true,
     );
   });
 }

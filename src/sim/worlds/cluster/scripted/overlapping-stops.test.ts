@@ -1,0 +1,102 @@
+/** Nodes that stop at nearly the same time lose no keys while another node keeps running. */
+import assert from 'node:assert/strict';
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { EFFORT, sampled } from '../../../../../test/harness/effort.ts';
+import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
+import { nodeOptions } from '../../../../../test/harness/simulated/world.ts';
+import { Stream, type Draws } from '../../../kernel/keyed-random.ts';
+
+const KEYS = Array.from({ length: 40 }, (_, at) => `key:${at}`);
+/** Around the start of a handover, its end, and the first node's exit. */
+const GAPS_MS = [0, 1, 2, 4, 10, 20, 80, 300, 490, 500, 510, 550, 700, 1200, 1500];
+const SEEDS = Array.from({ length: 40 * EFFORT }, (_, at) => at + 1);
+
+class Run {
+  readonly draws: Draws;
+  readonly cluster: ScriptedCluster;
+  /** In the order in which they stop. The first two share a shard. */
+  readonly nodes: readonly string[];
+
+  constructor(seed: number) {
+    const draws = new Stream(seed, 'overlapping stops').sequence(0);
+    this.draws = draws;
+    const nodes = Array.from({ length: draws.pick([3, 4, 5]) }, (_, at) => `n${at + 1}`);
+    const latency = { shape: 'uniform', minUs: 100, spreadUs: draws.pick([300, 4000]) } as const;
+    const shards = draws.pick([1, 3, 8]);
+    this.cluster = new ScriptedCluster({
+      ...{ seed, nodes, shards },
+      ...{ metaPeers: ['m1'], network: { latency } },
+    });
+    const client = this.cluster.connect('x1', ...KEYS.map((key) => ['SET', key, key]));
+    this.cluster.until(() => client.replies.length === KEYS.length);
+    this.cluster.run(200);
+    const pair = [this.cluster.nodeOf(KEYS[0]), this.cluster.nodeOf(KEYS[0], 'replica')];
+    if (draws.chance([1, 2])) pair.reverse();
+    this.nodes = [...new Set([...pair, ...nodes])];
+  }
+
+  /** Adds a proxy that connects to the nodes, and then answers none of them. */
+  hangProxy(): void {
+    const { cluster } = this;
+    const { meta, token } = cluster.nodes.get('x1')?.cluster?.options ?? assert.fail();
+    cluster.add('x2', (runtime) => {
+      cluster.runNode('x2', runtime, nodeOptions('x2', { meta, token }), { isProxy: true });
+    });
+    cluster.run(1000);
+    const client = cluster.connect('x2');
+    for (let round = 0; round < 2; round++) {
+      client.send(...KEYS.map((key) => ['GET', key]));
+      cluster.run(100);
+      assert(cluster.call('shard.failover', { shard: cluster.shardOf(KEYS[0]).id })?.ok);
+      cluster.run(1000);
+    }
+    cluster.cutOff('x2', this.nodes);
+  }
+
+  /** A shard that is being moved cannot be handed to its replica. */
+  beginRebalance(): void {
+    const { cluster } = this;
+    cluster.addNode('n9');
+    cluster.run(1000);
+    const planned = cluster.call('rebalance.plan', {});
+    assert(planned?.ok);
+    const { plan } = z.object({ plan: z.number() }).parse(planned.body);
+    const applied = cluster.call('rebalance.apply', { plan });
+    assert(applied?.ok, applied?.ok === false ? applied.error : undefined);
+    cluster.run(this.draws.below(100));
+  }
+
+  /** Sends SIGTERM to each, and returns the milliseconds from the last one until all have exited. */
+  stop(names: readonly string[], gapsMs: readonly number[]): number {
+    const { cluster } = this;
+    const processes = names.map((name) => cluster.process(name));
+    for (const [at, process] of processes.entries()) {
+      if (at > 0) cluster.run(this.draws.pick(gapsMs));
+      const exit = (): void => void process.schedule(0, 'exit', () => process.kill());
+      cluster.simulation.step(process, 'signal', () => cluster.nodes.get(process.name)?.stop(exit));
+    }
+    return cluster.until(() => processes.every(({ status }) => status === 'down'));
+  }
+
+  values(): string[] {
+    const client = this.cluster.connect('x1', ...KEYS.map((key) => ['GET', key]));
+    this.cluster.run(2000);
+    return client.replies;
+  }
+}
+
+test.each(sampled(SEEDS, 8))('all keys outlast overlapping stops, seed %i', (seed) => {
+  const run = new Run(seed);
+  const { draws, nodes } = run;
+  if (draws.chance([1, 3])) run.hangProxy();
+  if (draws.chance([1, 3])) run.beginRebalance();
+  const count = draws.chance([1, 3]) ? nodes.length - 1 : 2;
+  run.stop(nodes.slice(0, count), GAPS_MS);
+  expect(run.values()).toEqual(KEYS);
+});
+
+test.each(sampled(SEEDS.slice(0, 8 * EFFORT), 8))('all nodes can stop at once, seed %i', (seed) => {
+  const run = new Run(seed);
+  expect(run.stop(run.nodes, [0, 1, 10, 80])).toBeLessThan(5000);
+});
