@@ -249,8 +249,9 @@ export class Cluster {
       clients: new LastClients(this.#node, this.#forwarders, this.clockUs()),
       // Only a leader can hand shards over.
       isOpen: this.isOpenNow() && this.hasLeader(),
-      mustStay: () =>
-        !isResuming(this.routing) && mustStay(this, hasData, this.link?.lease.untilUs),
+      savesShards: this.#node.warmRestart !== undefined,
+      mustStay: (remains) =>
+        !isResuming(this.routing) && mustStay(this, hasData, remains, this.link?.lease.untilUs),
       isHeldUp: () => isHeldUp(this.replication, this.#node.suspensions),
       giveCopiesAway: () => {
         this.#isEmptying = true;

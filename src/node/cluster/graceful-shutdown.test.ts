@@ -43,6 +43,7 @@ beforeEach(() => {
       haveLeft: () => true,
     },
     isOpen: true,
+    savesShards: false,
     mustStay: () => mustStay,
     isHeldUp: () => isHeldUp,
     giveCopiesAway: () => (givesAwayAtMs = queue.nowUs / 1000),

@@ -1,18 +1,19 @@
 /**
  * A node's graceful shutdown. It hands each of its primary shards to a replica, which loses no
- * writes. If it still leads a shard, or a tenant's writes would have too few replicas without it,
- * it waits until other nodes have copied its data. It then keeps redirecting briefly so that
- * clients move away, and finally sends away those that use only pipelines.
+ * writes. If it has the last copy of a shard, or a tenant's writes would have too few replicas
+ * without it, it waits until other nodes have copied its data. That is the last resort, because it
+ * moves all of its copies, and full nodes evict keys for them. It then keeps redirecting briefly so
+ * that clients move away, and finally sends away those that use only pipelines.
  *
- * Nodes do not know which others are stopping, so it may be handed a shard meanwhile, and then waits
- * for copies too. If it leaves before it learns of that shard, the node that handed it over is still
- * there to get it back.
+ * Nodes are not told which others are stopping, so it may be handed a shard meanwhile. It hands that
+ * on too. A node that returns a shard is taken to be stopping, and its replicas no longer count. If
+ * this node leaves before it learns of a shard, the node that handed it over is still there.
  *
  * If all nodes stop together, soon none can take a shard over. So it waits only briefly after each
  * handover. Time in which a long request or its replication holds a shard up does not count, or
  * acknowledged writes would be lost.
  */
-import type { ShardId } from '../../model/index.ts';
+import type { NodeId, Shard, ShardId, ShardMap } from '../../model/index.ts';
 import type { Log, Timer, Timers } from '../../base/runtime/index.ts';
 import type { LastClients } from '../client-compat/last-clients.ts';
 import type { MetaLink } from './meta-link.ts';
@@ -27,6 +28,10 @@ const COPY_MS = 20_000;
 const STAY_MS = 500;
 /** The longest wait for the remaining clients to leave. */
 const SEND_AWAY_MS = 4000;
+/** Time for replicas to connect to a new primary. */
+const RECONNECT_MS = 200;
+/** How often it starts over. A rebalance may keep giving it shards. */
+const ROUNDS_MAX = 4;
 const TICK_MS = 100;
 /** The number of polls before it stops waiting for copies. */
 const COPY_TICKS = COPY_MS / TICK_MS;
@@ -41,8 +46,10 @@ export interface ShutdownHost {
   readonly clients: Pick<LastClients, 'redirect' | 'sendAway' | 'haveLeft'>;
   /** Whether it can hand shards over. If not, other nodes may have them already. */
   readonly isOpen: boolean;
+  /** Whether it saves the shards that it leads at its exit. */
+  readonly savesShards: boolean;
   /** Whether other nodes must, and can, copy its data first. */
-  mustStay(): boolean;
+  mustStay(remains: (node: NodeId) => boolean): boolean;
   isHeldUp(): boolean;
   /** Asks the leader to move all copies off this node. */
   giveCopiesAway(): void;
@@ -73,6 +80,10 @@ export class GracefulShutdown {
   readonly #host: ShutdownHost;
   /** The shards whose handover is awaited. */
   readonly #shards = new Set<ShardId>();
+  readonly #handedOver = new Set<ShardId>();
+  readonly #alsoStopping = new Set<NodeId>();
+  #map: ShardMap;
+  #roundsLeft = ROUNDS_MAX;
   #copyTicksLeft = COPY_TICKS;
   readonly #waiting: Array<() => void> = [];
   #phase: 'switching' | 'copying' | 'staying' | 'over' = 'switching';
@@ -83,6 +94,7 @@ export class GracefulShutdown {
   constructor(host: ShutdownHost) {
     this.#host = host;
     const { routing, link, isOpen } = host;
+    this.#map = routing.map;
     this.#timer = this.#awaitNext();
     const own = routing.map.shards.filter(
       ({ primary, replicas }) => isOpen && primary === routing.self && replicas.length > 0,
@@ -111,8 +123,51 @@ export class GracefulShutdown {
   /** To be called with each map. */
   mapChanged(): void {
     const { map, self } = this.#host.routing;
+    const before = this.#map;
+    this.#map = map;
+    for (const { id, primary } of map.shards) {
+      const former = before.shards.at(id)?.primary ?? null;
+      if (former === null || former === primary) continue;
+      if (former === self) this.#handedOver.add(id);
+      else if (primary === self && (this.#handedOver.has(id) || this.#phase === 'copying'))
+        this.#alsoStopping.add(former);
+    }
     for (const { id, primary } of map.shards) if (primary !== self) this.#left(id);
-    if (this.#phase === 'staying' && this.#host.mustStay()) this.#copy();
+    if (this.#host.savesShards) return;
+    for (const shard of map.shards) if (shard.primary === self) this.#handOn(shard);
+  }
+
+  /** Hands over a shard that it has received, or that was being moved before. */
+  #handOn({ id, replicas, learners }: Shard): void {
+    if (this.#phase === 'copying' || this.#phase === 'over' || this.#shards.has(id)) return;
+    // A former primary is listed first.
+    const to = replicas.findLast(this.#remains);
+    if (to === undefined) {
+      if (this.#phase === 'staying' && this.#mustStay()) this.#copy();
+    } else if (learners.length === 0 && this.#roundsLeft > 0) {
+      this.#host.link.switchAway(id, (hasBegun) => hasBegun && this.#await(id), to);
+    }
+  }
+
+  #await(shard: ShardId): void {
+    const { map, self } = this.#host.routing;
+    if (this.#phase === 'copying' || this.#phase === 'over') return;
+    if (map.shards[shard].primary !== self) return;
+    if (this.#phase === 'staying') this.#roundsLeft--;
+    this.#phase = 'switching';
+    this.#shards.add(shard);
+    this.#timer = this.#awaitNext();
+  }
+
+  /** Whether another node is expected to outlast this one. One that is being emptied has no weight. */
+  readonly #remains = (node: NodeId): boolean => {
+    const { routing, savesShards } = this.#host;
+    const { state, weight = 0 } = routing.nodes.get(node) ?? {};
+    return state !== 'down' && (savesShards || (weight > 0 && !this.#alsoStopping.has(node)));
+  };
+
+  #mustStay(): boolean {
+    return this.#host.mustStay(this.#remains);
   }
 
   #left(shard: ShardId): void {
@@ -127,7 +182,7 @@ export class GracefulShutdown {
     return this.#host.timers.after(TICK_MS, () => {
       if (this.#isHeldUp()) this.#timer = this.#awaitNext();
       else if (checks > 1) this.#timer = this.#awaitNext(checks - 1);
-      else if (this.#host.mustStay()) this.#switched(0);
+      else if (this.#mustStay()) this.#copy();
       else this.#part();
     });
   }
@@ -142,19 +197,31 @@ export class GracefulShutdown {
   #switched(stayMs: number): void {
     if (this.#phase !== 'switching') return;
     this.#host.clients.redirect();
-    if (this.#host.mustStay()) this.#copy();
+    if (this.#mustStay()) this.#copyUnlessReconnected();
     else this.#stay(stayMs);
+  }
+
+  /** The replicas of a shard that it has just received are not connected yet. */
+  #copyUnlessReconnected(): void {
+    this.#phase = 'staying';
+    this.#timer?.cancel();
+    this.#timer = this.#host.timers.after(RECONNECT_MS, () => {
+      if (this.#mustStay()) this.#copy();
+      else if (this.#roundsLeft-- > 0) this.#stay(STAY_MS);
+      else this.#part();
+    });
   }
 
   #copy(): void {
     this.#phase = 'copying';
+    this.#host.clients.redirect();
     this.#host.giveCopiesAway();
     this.#stayOnceCopied();
   }
 
   #stayOnceCopied(): void {
     this.#timer?.cancel();
-    if (!this.#host.mustStay()) this.#stay(STAY_MS);
+    if (!this.#mustStay()) this.#stay(STAY_MS);
     else if (this.#copyTicksLeft-- <= 0) this.#partUncopied();
     else this.#timer = this.#host.timers.after(TICK_MS, () => this.#stayOnceCopied());
   }
@@ -162,7 +229,7 @@ export class GracefulShutdown {
   #partUncopied(): void {
     this.#host.log.write(
       'warn',
-      `shutdown: other nodes have not taken over this node's shards within ${COPY_MS / 1000} s, so keys may be lost or writes refused. Drain a node before you stop it.`,
+      `shutdown: other nodes have not taken over this node's shards within ${COPY_MS / 1000} s, so keys may be lost or writes refused`,
     );
     this.#part();
   }
@@ -170,16 +237,22 @@ export class GracefulShutdown {
   #stay(forMs: number): void {
     this.#phase = 'staying';
     this.#timer?.cancel();
-    this.#timer = this.#host.timers.after(forMs, () => {
+    // A replica that stops at the same time must be seen to leave before this node counts on it.
+    const { map, self } = this.#host.routing;
+    const leads = map.shards.some(
+      ({ primary, replicas }) => primary === self && replicas.length > 0,
+    );
+    this.#timer = this.#host.timers.after(leads ? forMs + STAY_MS : forMs, () => {
       this.#host.clients.sendAway();
       this.#partOnceLeft(SEND_AWAY_MS / TICK_MS);
     });
   }
 
   #partOnceLeft(checks: number): void {
-    const { timers, clients, routing } = this.#host;
+    const { timers, clients, routing, savesShards } = this.#host;
     const isReady = checks <= 0 || (clients.haveLeft() && !awaitsFailover(routing));
-    if (isReady && !this.#isHeldUp()) this.#part();
+    if (!savesShards && this.#mustStay()) this.#copyUnlessReconnected();
+    else if (isReady && !this.#isHeldUp()) this.#part();
     else this.#timer = timers.after(TICK_MS, () => this.#partOnceLeft(checks - 1));
   }
 

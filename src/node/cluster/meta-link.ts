@@ -33,6 +33,7 @@ import {
   type RegisterCall,
   type Revision,
   type SecurePort,
+  type NodeId,
   type ShardId,
 } from '../../model/index.ts';
 import { RpcClient, TLS_REQUIRED, type RpcClientState, type RpcOutcome } from '../../rpc/index.ts';
@@ -203,11 +204,12 @@ export class MetaLink {
     return this.#registration === undefined || this.#isWary ? undefined : this.#client;
   }
 
-  /** Requests a handover of a shard to its best replica. `answer` gets whether it has begun. */
-  switchAway(shard: ShardId, answer: (hasBegun: boolean) => void): void {
+  /** Requests a handover of a shard to a replica, by default its best. `answer` gets whether it has begun. */
+  switchAway(shard: ShardId, answer: (hasBegun: boolean) => void, to?: NodeId): void {
+    const body = to === undefined ? { shard } : { shard, to };
     const leader = this.#ownLeader;
     if (leader === undefined) answer(false);
-    else leader.call('shard.failover', { shard }, SWITCH_TIMEOUT_MS, ({ ok }) => answer(ok));
+    else leader.call('shard.failover', body, SWITCH_TIMEOUT_MS, ({ ok }) => answer(ok));
   }
 
   /** Registers again with the current facts. */

@@ -11,6 +11,7 @@ import {
   replicasNeeded,
   TIMING,
   type Ack,
+  type NodeId,
   type ShardId,
   type Tenant,
 } from '../../model/index.ts';
@@ -34,19 +35,20 @@ interface EndingNode {
   readonly tenants: { all(): Iterable<{ readonly record: Tenant }> };
   readonly durability: Pick<Durability, 'copiesWanted'>;
   clockUs(): number;
-  hasLeader(): boolean;
 }
 
 /**
- * Whether a stopping node must wait until its data is copied: it may have a shard's last copy, or
+ * Whether a stopping node must wait until its data is copied: it has the last copy of a shard, or
  * some tenant's writes would be refused without it. False if no node could replace it, or if there
  * is no leader to arrange that.
  *
+ * @param remains whether another node is expected to outlast this one
  * @param leasedUntilUs the expiry of its last lease
  */
 export function mustStay(
   node: EndingNode,
   hasData: (shard: ShardId) => boolean,
+  remains: (node: NodeId) => boolean,
   leasedUntilUs = 0,
 ): boolean {
   if (node.clockUs() >= leasedUntilUs + TIMING.leaderlessMs * 1000) return false;
@@ -54,28 +56,22 @@ export function mustStay(
   const others = [...nodes.values()].filter(
     ({ id, state = 'up', weight }) => id !== self && state === 'up' && weight > 0,
   );
-  return mayHaveLastCopy(node, hasData, others.length) || isNeeded(node, others.length);
+  if (others.length === 0) return false;
+  return hasLastCopy(node, hasData, remains) || isNeeded(node, others.length);
 }
 
-/**
- * Whether it leads a non-empty shard that should have replicas. They may be stopping too, so a live,
- * synced one suffices only while there is no leader to move the shard.
- */
-function mayHaveLastCopy(
-  node: EndingNode,
+/** Whether it leads a non-empty shard that should have replicas but has no synced one that remains. */
+function hasLastCopy(
+  { routing, replication, durability }: EndingNode,
   hasData: (shard: ShardId) => boolean,
-  others: number,
+  remains: (node: NodeId) => boolean,
 ): boolean {
-  const { routing, replication, durability } = node;
-  const { map, nodes, self } = routing;
-  if (durability.copiesWanted === 1 || others === 0) return false;
+  const { map, self } = routing;
+  if (durability.copiesWanted === 1) return false;
   return map.shards.some(({ id, primary, replicas }) => {
     if (primary !== self || !hasData(id)) return false;
-    if (node.hasLeader()) return true;
     const followers = replication.held(id)?.followers;
-    return !replicas.some(
-      (other) => nodes.get(other)?.state !== 'down' && followers?.get(other)?.isCaughtUp === true,
-    );
+    return !replicas.some((node) => remains(node) && followers?.get(node)?.isCaughtUp === true);
   });
 }
 

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { EFFORT, sampled } from '../../../../../test/harness/effort.ts';
-import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
+import { NODES, ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
+import { WarmWorld } from '../../../../../test/harness/simulated/warm-restart.ts';
 import { nodeOptions } from '../../../../../test/harness/simulated/world.ts';
 import { Stream, type Draws } from '../../../kernel/keyed-random.ts';
 
@@ -11,6 +12,13 @@ const KEYS = Array.from({ length: 40 }, (_, at) => `key:${at}`);
 /** Around the start of a handover, its end, and the first node's exit. */
 const GAPS_MS = [0, 1, 2, 4, 10, 20, 80, 300, 490, 500, 510, 550, 700, 1200, 1500];
 const SEEDS = Array.from({ length: 40 * EFFORT }, (_, at) => at + 1);
+const FEW_SEEDS = sampled(SEEDS.slice(0, 8 * EFFORT), 8);
+
+/** The nodes that have asked for all their copies to be moved, which makes full nodes evict keys. */
+const emptied = ({ leadingPeer }: ScriptedCluster): string[] =>
+  [...leadingPeer.state.nodes.values()]
+    .filter(({ name, weight }) => name.startsWith('n') && weight === 0)
+    .map(({ name }) => name);
 
 class Run {
   readonly draws: Draws;
@@ -96,7 +104,40 @@ test.each(sampled(SEEDS, 8))('all keys outlast overlapping stops, seed %i', (see
   expect(run.values()).toEqual(KEYS);
 });
 
-test.each(sampled(SEEDS.slice(0, 8 * EFFORT), 8))('all nodes can stop at once, seed %i', (seed) => {
+test.each(FEW_SEEDS)('all nodes can stop at once, seed %i', (seed) => {
   const run = new Run(seed);
   expect(run.stop(run.nodes, [0, 1, 10, 80])).toBeLessThan(5000);
+});
+
+test.each(FEW_SEEDS)('two stops copy nothing if there are two replicas, seed %i', (seed) => {
+  const run = new Run(seed);
+  const { cluster, nodes } = run;
+  assert(cluster.call('tenant.update', { name: 'default', replicas: 2 })?.ok);
+  cluster.until(() =>
+    cluster.leadingPeer.state.map.shards.every(({ replicas }) => replicas.length === 2),
+  );
+  cluster.run(1000);
+  run.stop(nodes.slice(0, 2), GAPS_MS);
+  expect([emptied(cluster), run.values()]).toEqual([[], KEYS]);
+});
+
+test.each(FEW_SEEDS)('one stop during a rebalance copies nothing more, seed %i', (seed) => {
+  const run = new Run(seed);
+  run.beginRebalance();
+  expect(run.stop([run.draws.pick([...run.nodes, 'n9'])], [])).toBeLessThan(5000);
+  expect([emptied(run.cluster), run.values()]).toEqual([[], KEYS]);
+});
+
+test.each(sampled([0, 10, 150, 200], 4))('nodes that save copy nothing, %i ms apart', (gapMs) => {
+  const world = new WarmWorld();
+  const { cluster } = world;
+  world.ask('x1', ...KEYS.map((key) => ['SET', key, key]));
+  for (const name of NODES) {
+    cluster.simulation.step(cluster.process(name), 'signal', world.machine(name).stop);
+    cluster.run(gapMs);
+  }
+  cluster.until(() => NODES.every((name) => world.isDown(name)));
+  expect(emptied(cluster)).toEqual([]);
+  for (const name of NODES) world.start(name);
+  expect(world.ask('x1', ...KEYS.map((key) => ['GET', key]))).toEqual(KEYS);
 });
