@@ -82,3 +82,25 @@ test.each(['set', 'incr'])('later calls do not overtake %s', async (name) => {
   const [, found, ...rest] = await world.settled(Promise.all(calls));
   expect([found, ...rest]).toMatchObject([{ state: 'hit' }, true, undefined]);
 });
+
+test('a second failed deletion keeps the order of the writes that wait', async () => {
+  const { world, cache } = await afterFailedDeletion();
+  const second = cache.delete('k', { keepTrying: true, timeout: 300 }).catch(() => 'failed');
+  await world.pass(200);
+  const writes = [cache.set('k', 'older')];
+  expect(await world.settled(second)).toBe('failed');
+  writes.push(cache.set('k', 'newer'));
+  world.node.resume();
+  await world.settled(Promise.all(writes));
+  expect(String(await world.settled(cache.get('k')))).toBe('newer');
+});
+
+test('a store does not delete a key before an earlier write', async () => {
+  const { world, cache } = await afterFailedDeletion();
+  const store = cache.store({ load: () => 'source', save: () => {}, ttl: '1m' });
+  const calls = [cache.set('k', '1'), store.set('k', 'saved')];
+  await world.pass(20);
+  world.node.resume();
+  await world.settled(Promise.all(calls));
+  expect(String(await world.settled(cache.get('k')))).not.toBe('1');
+});

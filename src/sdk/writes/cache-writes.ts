@@ -37,7 +37,7 @@ export class CacheWrites {
     this.#values = values;
     this.#reader = reader;
     this.#timers = runtime.timers;
-    this.#removals = new UntilDone(runtime.timers, (key) => this.#remove(key));
+    this.#removals = new UntilDone(runtime.timers, (key) => this.#removeAfter(undefined, key));
     this.#invalidations = new UntilDone(runtime.timers, (tag) => reader.invalidateTags([tag]));
     this.#markers = new UntilDone(runtime.timers, async (key) => {
       await values.markDeleted(key);
@@ -123,8 +123,14 @@ export class CacheWrites {
     await this.remove(key).catch((error: unknown) => this.#values.trouble(key, 'store', error));
   }
 
-  async #remove(key: string): Promise<void> {
+  /** It does not overtake an earlier write that waits. */
+  #remove(key: string): Promise<void> {
+    return this.#removeAfter(this.awaitedDeletion(key), key);
+  }
+
+  async #removeAfter(first: Promise<void> | undefined, key: string): Promise<void> {
     this.#reader.forget(key);
+    if (first !== undefined) await first;
     await this.#values.remove(key);
     this.#reader.forget(key);
   }

@@ -43,3 +43,18 @@ test('an urgent retry waits for the one in flight, which could otherwise follow 
   expect(order).toEqual(['periodic', 'urgent']);
   expect(removals.runNow('key', async () => {})).toBeUndefined();
 });
+
+test('a flush runs a task that was added during an earlier attempt', async () => {
+  const timers = { after: () => ({ cancel: () => {} }), defer: () => {} };
+  const earlier = Promise.withResolvers<void>();
+  const runs: string[] = [];
+  const tasks = new UntilDone<string>(timers, async (_key, about) => void runs.push(about));
+  tasks.add('key', 'first');
+  void tasks.runNow('key', () => earlier.promise);
+  tasks.add('key', 'second');
+  const flushed = tasks.flush();
+  expect(runs).toEqual([]);
+  earlier.resolve();
+  await flushed;
+  expect(runs).toEqual(['second']);
+});

@@ -11,16 +11,23 @@ const PAUSE_MS_MAX = 5_000;
 
 interface Entry<About> {
   readonly about: About;
-  /** The attempts in flight: the periodic one, and the one that callers wait for. */
-  periodic?: Promise<void> | undefined;
-  urgent?: Promise<void> | undefined;
 }
+
+interface Attempt<About> {
+  readonly entry: Entry<About>;
+  readonly result: Promise<void>;
+}
+
+const ignore = (): void => {};
 
 export class UntilDone<About = undefined> {
   readonly #timers: ClientRuntime['timers'];
   readonly #run: (key: string, about: About) => Promise<void>;
   /** Each `add` creates a new entry, so that an attempt that began earlier cannot complete it. */
   readonly #keys = new Map<string, Entry<About>>();
+  /** The attempts in flight; callers wait for an urgent one. They outlast their entry. */
+  readonly #periodic = new Map<string, Attempt<About>>();
+  readonly #urgent = new Map<string, Attempt<About>>();
   #timer: Timer | undefined;
   #pauseMs = PAUSE_MS_FIRST;
   #isClosed = false;
@@ -47,17 +54,30 @@ export class UntilDone<About = undefined> {
   /** Retries a pending key now, with `run` as the action. Returns undefined if it is not pending. */
   runNow(key: string, run: (key: string) => Promise<void>): Promise<void> | undefined {
     const entry = this.#keys.size === 0 ? undefined : this.#keys.get(key);
-    if (entry === undefined) return undefined;
+    if (entry === undefined) return this.awaited(key);
+    const before = this.#urgent.get(key);
+    if (before?.entry === entry) return before.result;
+    const start = (): Promise<void> => run(key);
     // A periodic attempt may be about to time out. Or it may take effect after the caller's next write.
-    entry.urgent ??= Promise.all([run(key), entry.periodic?.catch(() => {})])
-      .then(() => this.#done(key, entry))
-      .finally(() => (entry.urgent = undefined));
-    return entry.urgent;
+    const result = Promise.all([
+      before?.result.then(start, start) ?? start(),
+      this.#periodic.get(key)?.result.catch(ignore),
+    ]).then(ignore);
+    this.#urgent.set(key, { entry, result });
+    // These run directly before the callers, so that no new call comes between.
+    const end = (): void => {
+      if (this.#urgent.get(key)?.result === result) this.#urgent.delete(key);
+    };
+    result.then(() => {
+      end();
+      this.#done(key, entry);
+    }, end);
+    return result;
   }
 
   /** The result of `runNow`, while callers wait for it. */
   awaited(key: string): Promise<void> | undefined {
-    return this.#keys.size === 0 ? undefined : this.#keys.get(key)?.urgent;
+    return this.#urgent.size === 0 ? undefined : this.#urgent.get(key)?.result;
   }
 
   #done(key: string, entry: Entry<About>): void {
@@ -88,12 +108,14 @@ export class UntilDone<About = undefined> {
     const some = Array.from(this.#keys).slice(0, PORTION_MAX);
     const outcomes = await Promise.allSettled(
       some.map(async ([key, entry]) => {
-        if (entry.urgent !== undefined) return entry.urgent;
-        await (entry.periodic ??= this.#run(key, entry.about).finally(
-          () => (entry.periodic = undefined),
-        ));
-        // Otherwise a new caller would overtake those that wait.
-        if (entry.urgent === undefined) this.#done(key, entry);
+        const run = (): Promise<void> => this.#run(key, entry.about);
+        const running = this.#urgent.get(key) ?? this.#periodic.get(key);
+        if (running !== undefined)
+          return running.entry === entry ? running.result : this.runNow(key, run);
+        const result = run().finally(() => this.#periodic.delete(key));
+        this.#periodic.set(key, { entry, result });
+        await result;
+        this.#done(key, entry);
       }),
     );
     const isDone = outcomes.some(({ status }) => status === 'fulfilled');
