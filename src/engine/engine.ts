@@ -179,10 +179,11 @@ export class Engine {
     const { policyChanges } = this.#registry;
     if (!policyChanges.isBehind || bytes <= DEFERRED_BYTES_MAX) return false;
     if (this.allocator.isFreeFor(domain, bytes)) return false;
-    return policyChanges.uncoverVictims([
-      domain.account,
-      this.allocator.capacity.payerOf(domain, bytes),
-    ]);
+    const { capacity } = this.allocator;
+    const payers = [domain.account, capacity.payerOf(domain, bytes)];
+    return policyChanges.uncoverVictims(
+      (other) => payers.includes(other.account) || capacity.mayPay(other, domain, bytes),
+    );
   }
 
   /** Whether the data set is too large for keys to stay in the CPU cache. */

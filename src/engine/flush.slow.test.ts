@@ -290,6 +290,21 @@ describe('incremental flushes and policy changes', () => {
     expect(engine.uncoverVictims(changing, 2 * MIB)).toBe(true);
   });
 
+  it('are completed for each account that a write may evict from', () => {
+    const engine = new Engine({ memoryBytes: 16 * MIB, random: sequence(3) });
+    const [writer, ...payers] = [0, 1, 2].map((id) => engine.addDomain(id, 'lru'));
+    for (const payer of payers) {
+      for (let number = 0; number < 5000; number++) {
+        const key = Buffer.from(`${number}`);
+        const [value, expiresAt] = number < 12 ? [Buffer.alloc(MIB / 2), 2e12] : [key, 0];
+        engine.set(payer, key, 0, key.length, value, 0, value.length, expiresAt);
+      }
+      engine.setPolicy(payer, 'volatile-lru');
+    }
+    while (engine.uncoverVictims(writer, 10 * MIB));
+    expect(payers.map((payer) => engine.uncoverVictims(payer, 10 * MIB))).toEqual([false, false]);
+  });
+
   it('allow more flushes than there are spare domain IDs @all', () => {
     const engine = new Engine({ memoryBytes: 2 * MIB, random: sequence(3) });
     const value = Buffer.alloc(10, 'v');

@@ -62,13 +62,13 @@ export class PolicyChanges implements HousekeepingJob {
    * Advances the change of a payer's domain whose few victims a search may miss, although they count as
    * evictable. Returns false if there is none.
    */
-  uncoverVictims(payers: ReadonlyArray<Domain['account']>): boolean {
+  uncoverVictims(mayPay: (domain: Domain) => boolean): boolean {
     const domain = this.#domains.find(
       (it) =>
-        payers.includes(it.account) &&
         !it.evictsAnyKey &&
         it.evictableBytes > 0 &&
-        it.volatileItems * RARE < it.items,
+        it.volatileItems * RARE < it.items &&
+        mayPay(it),
     );
     for (let left = UNCOVERED_BUCKETS; left > 0 && domain?.policy instanceof PolicyChange; left--)
       this.#step(domain, domain.policy);
