@@ -4,9 +4,6 @@ import type { NodeStats } from '../stats/stats.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import { QueuedReads, type RequestTimes, type TimedRead } from './request-times.ts';
 
-/** A client whose replies are off is never sent any. */
-const UNSENT_MAX = 256;
-
 export interface TrafficHost {
   readonly stats: Pick<NodeStats, 'outputBytes'>;
   /** Undefined: the node is standalone. */
@@ -17,6 +14,7 @@ export abstract class SessionTraffic {
   abstract readonly labels: { readonly libraryName: string };
   abstract readonly namespace: NamespaceState | undefined;
   abstract readonly origin: Origin;
+  abstract readonly replyMode: string;
   readonly #node: TrafficHost;
   #bytesSent = 0;
   /** Bytes of requests refused by a quota, still to be deducted from the tenant's traffic. */
@@ -35,9 +33,9 @@ export abstract class SessionTraffic {
     return this.#bytesSent;
   }
 
-  /** Its latest requests, if their latency is being measured. */
+  /** Its latest requests, if their latency is being measured. A muted request has none. */
   get timed(): TimedRead | undefined {
-    return this.#timed;
+    return this.#timed !== undefined && this.replyMode === 'on' ? this.#timed : undefined;
   }
 
   /** Input has arrived, whose latency may be measured. */
@@ -64,8 +62,7 @@ export abstract class SessionTraffic {
   #takeQueued(queued: QueuedReads, bytesLeft: number): void {
     const before = this.#timed;
     this.#timed = queued.next(bytesLeft, before);
-    const isLeft = this.#timed !== before && before?.isUnsent === true;
-    if (isLeft && (this.#unsent?.length ?? 0) < UNSENT_MAX) (this.#unsent ??= []).push(before);
+    if (this.#timed !== before && before?.isUnsent === true) (this.#unsent ??= []).push(before);
     if (bytesLeft === 0) this.#queued = undefined;
   }
 

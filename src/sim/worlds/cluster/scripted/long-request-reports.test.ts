@@ -32,6 +32,19 @@ test('requests behind a lock on one connection are sampled, each from its own ar
   expect(timings.quantileUs(0.8)).toBeGreaterThan(1_800_000);
 });
 
+test.each(['OFF', 'SKIP'])('requests muted by CLIENT REPLY %s leave no latency sample', (mode) => {
+  const world = new World();
+  const client = world.connect('slow');
+  for (let round = 0; round < 32; round++) {
+    client.send(['CLIENT', 'REPLY', mode], ['GET', FIRST]);
+    world.cluster.run(50);
+    client.send(['CLIENT', 'REPLY', 'ON']);
+    world.cluster.run(10 * (round % 2));
+  }
+  expect(client.replies.length).toBeGreaterThan(30);
+  expect(world.node().requestTimes.get.timings.count).toBe(0);
+});
+
 test('CLIENT LIST shows the request that holds a lock, and the one that waits for it', () => {
   const world = new World();
   const [holder, waiter] = [world.connect('slow'), world.connect('slow')];
