@@ -5,9 +5,10 @@
  * moves all of its copies, and full nodes evict keys for them. It then keeps redirecting briefly so
  * that clients move away, and finally sends away those that use only pipelines.
  *
- * Nodes are not told which others are stopping, so it may be handed a shard meanwhile. It hands that
- * on too. A node that returns a shard is taken to be stopping, and its replicas no longer count. If
- * this node leaves before it learns of a shard, the node that handed it over is still there.
+ * Nodes are not told which others are stopping, so it may be handed a shard meanwhile, and hands
+ * that on too. If two nodes return shards to each other, the one with the lower ID keeps them until
+ * the other has left, and then has the last copy. A failback returns shards too, so that is no
+ * reason to copy yet. If it leaves before it learns of a shard, the sender is still there.
  *
  * If all nodes stop together, soon none can take a shard over. So it waits only briefly after each
  * handover. Time in which a long request or its replication holds a shard up does not count, or
@@ -81,7 +82,7 @@ export class GracefulShutdown {
   /** The shards whose handover is awaited. */
   readonly #shards = new Set<ShardId>();
   readonly #handedOver = new Set<ShardId>();
-  readonly #alsoStopping = new Set<NodeId>();
+  readonly #mayBeStopping = new Set<NodeId>();
   #map: ShardMap;
   #roundsLeft = ROUNDS_MAX;
   #copyTicksLeft = COPY_TICKS;
@@ -129,24 +130,56 @@ export class GracefulShutdown {
       const former = before.shards.at(id)?.primary ?? null;
       if (former === null || former === primary) continue;
       if (former === self) this.#handedOver.add(id);
-      else if (primary === self && (this.#handedOver.has(id) || this.#phase === 'copying'))
-        this.#alsoStopping.add(former);
+      else if (primary === self && this.#handedOver.has(id)) this.#returnedBy(former);
     }
     for (const { id, primary } of map.shards) if (primary !== self) this.#left(id);
-    if (this.#host.savesShards) return;
-    for (const shard of map.shards) if (shard.primary === self) this.#handOn(shard);
+    this.#handOn();
   }
 
-  /** Hands over a shard that it has received, or that was being moved before. */
-  #handOn({ id, replicas, learners }: Shard): void {
-    if (this.#phase === 'copying' || this.#phase === 'over' || this.#shards.has(id)) return;
-    // A former primary is listed first.
-    const to = replicas.findLast(this.#remains);
-    if (to === undefined) {
-      if (this.#phase === 'staying' && this.#mustStay()) this.#copy();
-    } else if (learners.length === 0 && this.#roundsLeft > 0) {
+  #returnedBy(node: NodeId): void {
+    if (this.#host.savesShards || this.#mayBeStopping.has(node)) return;
+    this.#mayBeStopping.add(node);
+    // The other node's stay has just begun, and must end first.
+    if (this.#phase === 'staying') this.#stay(STAY_MS);
+  }
+
+  /** Hands over the shards that it has received, or that were being moved before. */
+  #handOn(): void {
+    if (this.#phase === 'copying' || this.#phase === 'over') return;
+    if (this.#host.savesShards || this.#roundsLeft <= 0) return;
+    for (const shard of this.#led()) {
+      const { id, learners } = shard;
+      const to = this.#successorOf(shard);
+      if (to === undefined || learners.length > 0 || this.#shards.has(id)) continue;
       this.#host.link.switchAway(id, (hasBegun) => hasBegun && this.#await(id), to);
     }
+  }
+
+  /** The shards that it leads and that have a remaining replica. */
+  #led(): Shard[] {
+    const { map, self } = this.#host.routing;
+    return map.shards.filter((it) => it.primary === self && it.replicas.some(this.#remains));
+  }
+
+  /** False for a node that is known to leave. One that has its copies moved has no weight. */
+  readonly #remains = (node: NodeId): boolean => {
+    const { routing, savesShards } = this.#host;
+    const { state, weight = 0 } = routing.nodes.get(node) ?? {};
+    return state !== 'down' && (savesShards || weight > 0);
+  };
+
+  #mustStay(): boolean {
+    return this.#host.mustStay(this.#remains);
+  }
+
+  /** Undefined if it keeps the shard for now. */
+  #successorOf({ replicas }: Shard): NodeId | undefined {
+    const live = replicas.filter(this.#remains);
+    // A former primary is listed first.
+    return (
+      live.findLast((node) => !this.#mayBeStopping.has(node)) ??
+      live.find((node) => node < this.#host.routing.self)
+    );
   }
 
   #await(shard: ShardId): void {
@@ -157,17 +190,6 @@ export class GracefulShutdown {
     this.#phase = 'switching';
     this.#shards.add(shard);
     this.#timer = this.#awaitNext();
-  }
-
-  /** Whether another node is expected to outlast this one. One that is being emptied has no weight. */
-  readonly #remains = (node: NodeId): boolean => {
-    const { routing, savesShards } = this.#host;
-    const { state, weight = 0 } = routing.nodes.get(node) ?? {};
-    return state !== 'down' && (savesShards || (weight > 0 && !this.#alsoStopping.has(node)));
-  };
-
-  #mustStay(): boolean {
-    return this.#host.mustStay(this.#remains);
   }
 
   #left(shard: ShardId): void {
@@ -238,10 +260,7 @@ export class GracefulShutdown {
     this.#phase = 'staying';
     this.#timer?.cancel();
     // A replica that stops at the same time must be seen to leave before this node counts on it.
-    const { map, self } = this.#host.routing;
-    const leads = map.shards.some(
-      ({ primary, replicas }) => primary === self && replicas.length > 0,
-    );
+    const leads = this.#led().length > 0;
     this.#timer = this.#host.timers.after(leads ? forMs + STAY_MS : forMs, () => {
       this.#host.clients.sendAway();
       this.#partOnceLeft(SEND_AWAY_MS / TICK_MS);
@@ -250,10 +269,20 @@ export class GracefulShutdown {
 
   #partOnceLeft(checks: number): void {
     const { timers, clients, routing, savesShards } = this.#host;
-    const isReady = checks <= 0 || (clients.haveLeft() && !awaitsFailover(routing));
+    const keeps = this.#led().some((shard) => this.#successorOf(shard) === undefined);
+    const isReady = checks <= 0 || (clients.haveLeft() && !keeps && !awaitsFailover(routing));
     if (!savesShards && this.#mustStay()) this.#copyUnlessReconnected();
+    else if (isReady && keeps && this.#roundsLeft > 1) this.#stopKeeping();
     else if (isReady && !this.#isHeldUp()) this.#part();
     else this.#timer = timers.after(TICK_MS, () => this.#partOnceLeft(checks - 1));
+  }
+
+  /** The nodes that returned shards are still there, so they were not stopping. */
+  #stopKeeping(): void {
+    this.#roundsLeft--;
+    this.#mayBeStopping.clear();
+    this.#stay(STAY_MS);
+    this.#handOn();
   }
 
   #part(): void {

@@ -75,16 +75,22 @@ class Run {
     cluster.run(this.draws.below(100));
   }
 
-  /** Sends SIGTERM to each, and returns the milliseconds from the last one until all have exited. */
+  /** Sends SIGTERM. */
+  signal(name: string): void {
+    const { cluster } = this;
+    const process = cluster.process(name);
+    const exit = (): void => void process.schedule(0, 'exit', () => process.kill());
+    cluster.simulation.step(process, 'signal', () => cluster.nodes.get(name)?.stop(exit));
+  }
+
+  /** Returns the milliseconds from the last signal until all have exited. */
   stop(names: readonly string[], gapsMs: readonly number[]): number {
     const { cluster } = this;
-    const processes = names.map((name) => cluster.process(name));
-    for (const [at, process] of processes.entries()) {
+    for (const [at, name] of names.entries()) {
       if (at > 0) cluster.run(this.draws.pick(gapsMs));
-      const exit = (): void => void process.schedule(0, 'exit', () => process.kill());
-      cluster.simulation.step(process, 'signal', () => cluster.nodes.get(process.name)?.stop(exit));
+      this.signal(name);
     }
-    return cluster.until(() => processes.every(({ status }) => status === 'down'));
+    return cluster.until(() => names.every((name) => cluster.process(name).status === 'down'));
   }
 
   values(): string[] {
@@ -126,6 +132,19 @@ test.each(FEW_SEEDS)('one stop during a rebalance copies nothing more, seed %i',
   run.beginRebalance();
   expect(run.stop([run.draws.pick([...run.nodes, 'n9'])], [])).toBeLessThan(5000);
   expect([emptied(run.cluster), run.values()]).toEqual([[], KEYS]);
+});
+
+test.each(FEW_SEEDS)('a stopping node that gets a shard back copies nothing, seed %i', (seed) => {
+  const run = new Run(seed);
+  const { cluster } = run;
+  const { id: shard } = cluster.shardOf(KEYS[0]);
+  const to = cluster.nodeOf(KEYS[0]);
+  run.signal(to);
+  cluster.untilFailover(KEYS[0]);
+  cluster.run(run.draws.below(400));
+  assert(cluster.call('shard.failover', { shard, to })?.ok);
+  expect(cluster.until(() => cluster.process(to).status === 'down')).toBeLessThan(8000);
+  expect([emptied(cluster), run.values()]).toEqual([[], KEYS]);
 });
 
 test.each(sampled([0, 10, 150, 200], 4))('nodes that save copy nothing, %i ms apart', (gapMs) => {
