@@ -10,6 +10,8 @@ export interface RunningNode extends AsyncDisposable {
 }
 
 const PROCESS_FACTS = { pid: 0, residentBytes: 50e6, userCpuUs: 0, systemCpuUs: 0, version: '0' };
+/** At the default limits, the outcome of a long script would depend on the machine's speed. */
+const LONGEST_TIMEOUTS = { scriptMsMax: 60_000, scriptHardMsMax: 600_000 };
 
 /** Starts a standalone node. `clock` overrides methods of the real clock. */
 export async function startCacheNode(
@@ -17,7 +19,10 @@ export async function startCacheNode(
   clock: Partial<Clock> = {},
 ): Promise<RunningNode> {
   const runtime = createRuntime({ log: { level: 'error' } });
-  return runNode({ ...runtime, clock: { ...runtime.clock, ...clock } }, { settings });
+  return runNode(
+    { ...runtime, clock: { ...runtime.clock, ...clock } },
+    { settings: { ...LONGEST_TIMEOUTS, ...settings } },
+  );
 }
 
 /** Starts a node of any kind on a free port. */

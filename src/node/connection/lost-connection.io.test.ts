@@ -12,7 +12,7 @@ const count: Request = ['INCR', 'count'];
 
 /** Sends the requests, and ends the connection while the first is running. Returns the count. */
 async function countAfter(end: 'destroy' | 'resetAndDestroy', requests: Request[]) {
-  await using running = await startCacheNode({ scriptMsMax: 60_000 });
+  await using running = await startCacheNode();
   await using reader = await WireClient.to(running.port);
   await reader.ask('SADD', 'set', 'member');
   const socket = connect(running.port, '127.0.0.1');
@@ -45,7 +45,7 @@ test.each<Request[]>([
 test.each([3, 200])(
   '%i workers get the jobs of a script during which the node stops',
   async (jobs) => {
-    await using running = await startCacheNode({ scriptMsMax: 60_000 });
+    await using running = await startCacheNode();
     await using producer = await WireClient.to(running.port);
     const workers = await Promise.all(
       Array.from({ length: jobs }, async () => WireClient.to(running.port)),
@@ -64,7 +64,7 @@ test.each([3, 200])(
 );
 
 test('a stop waits for the rest of the reply to a long pop', async () => {
-  await using running = await startCacheNode({ scriptMsMax: 60_000 });
+  await using running = await startCacheNode();
   await using worker = await WireClient.to(running.port);
   const jobs = Array.from({ length: 1000 }, () => 'j'.repeat(10_000));
   await worker.ask('RPUSH', 'jobs', ...jobs);

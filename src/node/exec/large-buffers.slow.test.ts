@@ -50,7 +50,7 @@ function watchCopies(): () => number {
 test.each(Object.entries(CASES))('%s @all', async (_, [requests, reply]) => {
   // The clock advances with its reads, so that the slices do not depend on the machine.
   let nowUs = 0;
-  const settings = { memoryBytes: 512 * MIB, scriptMsMax: 60_000, scriptHardMsMax: 60_000 };
+  const settings = { memoryBytes: 512 * MIB };
   await using running = await startCacheNode(settings, { monotonicUs: () => (nowUs += 200) });
   await using client = await WireClient.to(running.port);
   await client.exchange(ELEMENTS.map((it) => ['RPUSH', 'list', it]));

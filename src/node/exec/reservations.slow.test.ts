@@ -274,7 +274,7 @@ test('the source of a copy does not count as evictable', async () => {
 });
 
 test('a suspended transaction keeps its subscribers and scripts, and a stop runs no waiting write', async () => {
-  const running = await startCacheNode({ scriptMsMax: 60_000 });
+  const running = await startCacheNode();
   const { node, port } = running;
   const [writer, subscriber, flusher, waiter] = await Promise.all(
     times(4, async () => WireClient.to(port)),
@@ -307,7 +307,7 @@ test.each([
   ['SCRIPT EXISTS 63143b6f8007b98c53ca2149822777b3566f9241', 'SCRIPT LOAD return'],
   ['EVALSHA 63143b6f8007b98c53ca2149822777b3566f9241 0', 'SCRIPT LOAD return'],
 ])('%s sees one moment in a suspended transaction, beside %s', async (question, change) => {
-  await using running = await startCacheNode({ scriptMsMax: 60_000 });
+  await using running = await startCacheNode();
   await using asker = await WireClient.to(running.port);
   await using other = await WireClient.to(running.port);
   const [asked, [spin]] = [question.split(' '), script('for _ = 1, 1e7 do end return 1')];
@@ -326,7 +326,7 @@ test.each([
 ])(
   'after %s, a suspended transaction sees %i of a script that another client has loaded',
   async (own, count) => {
-    await using running = await startCacheNode({ scriptMsMax: 60_000 });
+    await using running = await startCacheNode();
     await using asker = await WireClient.to(running.port);
     await using other = await WireClient.to(running.port);
     const [spin] = script('for _ = 1, 1e7 do end return 1');
@@ -340,7 +340,7 @@ test.each([
 );
 
 test("a suspended transaction's SCRIPT FLUSH leaves a script that was loaded meanwhile", async () => {
-  await using running = await startCacheNode({ scriptMsMax: 60_000 });
+  await using running = await startCacheNode();
   await using flusher = await WireClient.to(running.port);
   await using other = await WireClient.to(running.port);
   const load = async (text: string) =>
@@ -355,7 +355,7 @@ test("a suspended transaction's SCRIPT FLUSH leaves a script that was loaded mea
 });
 
 test('a suspended transaction keeps its settings, and is logged like any other', async () => {
-  await using running = await startCacheNode({ scriptMsMax: 60_000, slowlogUs: 0 });
+  await using running = await startCacheNode({ slowlogUs: 0 });
   await using writer = await WireClient.to(running.port);
   await using admin = await WireClient.to(running.port);
   await using monitor = await WireClient.to(running.port);

@@ -44,7 +44,7 @@ test.each([0, 400].flatMap((tickUs) => CASES.map(([write, read]) => ({ write, re
   '$write from three clients, at $tickUs µs a step @all',
   async ({ write, read, tickUs }) => {
     let nowUs = 0;
-    const settings = { memoryBytes: 256 * MIB, scriptMsMax: 60_000, scriptHardMsMax: 60_000 };
+    const settings = { memoryBytes: 256 * MIB };
     await using running = await startCacheNode(settings, { monotonicUs: () => (nowUs += tickUs) });
     await using first = await WireClient.to(running.port);
     await using second = await WireClient.to(running.port);

@@ -90,7 +90,7 @@ test('a reply above the limit discards a transaction that has not written', () =
 });
 
 test('a script that has written may exceed script-memory, up to a reported limit', async () => {
-  await using own = await startCacheNode({ scriptBytesMax: 17 * 1024 ** 2, scriptMsMax: 10_000 });
+  await using own = await startCacheNode({ scriptBytesMax: 17 * 1024 ** 2 });
   await using client = await WireClient.to(own.port);
   const keep = (megabytes: number): string =>
     `local t, s = {}, ('x'):rep(1e6) for i = 1, ${megabytes} do t[i] = s .. i end`;

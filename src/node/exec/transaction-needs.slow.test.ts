@@ -531,7 +531,6 @@ test('a script evicts a few large keys among the many that it has read', async (
   await using running = await startCacheNode({
     memoryBytes: 2 * MEMORY_BYTES,
     policy: 'lru',
-    scriptMsMax: 60_000,
   });
   await using client = await WireClient.to(running.port);
   const each = (count: number, call: string) => `for i = 1, ${count} do redis.call(${call}) end`;

@@ -28,7 +28,7 @@ test.each([
   "return redis.acl_check_cmd('EXISTS', unpack(values))",
   'values[25] = pcall return pcall(cjson.encode, values)',
 ])('an idle machine keeps no large array after: %s', async (script) => {
-  await using running = await startCacheNode({ scriptMsMax: 60_000 });
+  await using running = await startCacheNode();
   await using client = await WireClient.to(running.port);
   await client.ask('SET', 'k', Buffer.alloc(MIB, 'x'));
   const prepare = `local keys, values = {}, {}

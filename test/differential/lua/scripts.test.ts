@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createRuntime } from '../../../src/base/runtime/node/index.ts';
+import { NODE_SETTINGS } from '../../../src/node/index.ts';
 import { startCacheNode, type RunningNode } from '../../harness/cache-node.ts';
 import { exchange } from '../../harness/cachectl.ts';
 import {
@@ -190,9 +191,13 @@ test('an endless script times out, even if it catches errors @all', async () => 
         `local t = {1} for i = 1, 9 do local u = {} for j = 1, 10 do u[j] = t end t = u end return ${wide}`,
     ),
   ];
+  await using own = await startCacheNode({ scriptMsMax: NODE_SETTINGS.scriptMsMax });
+  await using asking = await WireClient.to(own.port);
+  const ask = async (script: string): Promise<string> =>
+    String(await asking.ask('EVAL', script, '0'));
   for (const script of endless)
-    expect(await run(script)).toMatch(/^-ERR the script took longer than /);
-  expect(await run('return 1')).toBe(':1\r\n');
+    expect(await ask(script)).toMatch(/^-ERR the script took longer than /);
+  expect(await ask('return 1')).toBe(':1\r\n');
 });
 
 test('time in which the node had no CPU does not count toward the script timeout', async () => {
@@ -254,8 +259,8 @@ test('no script blocks a node for much longer than the timeout @all', async () =
 });
 
 test('cjson decodes long strings completely, wherever their escapes are', async () => {
-  await using patient = await startCacheNode({ scriptMsMax: 30_000 });
-  await using asking = await WireClient.to(patient.port);
+  await using own = await startCacheNode();
+  await using asking = await WireClient.to(own.port);
   const script = 'return redis.sha1hex(cjson.decode(ARGV[1])[2]) == redis.sha1hex(ARGV[2])';
   for (const length of [65_535, 65_536, 65_537, 200_000]) {
     const long = 'abc'.repeat(length).slice(0, length);
@@ -267,8 +272,8 @@ test('cjson decodes long strings completely, wherever their escapes are', async 
 });
 
 test('a script that exceeds the memory limit fails, and the next one gets a fresh interpreter', async () => {
-  await using patient = await startCacheNode({ scriptMsMax: 30_000 });
-  await using asking = await WireClient.to(patient.port);
+  await using own = await startCacheNode();
+  await using asking = await WireClient.to(own.port);
   const ask = async (script: string): Promise<string> =>
     String(await asking.ask('EVAL', script, '0'));
   const greedy = [

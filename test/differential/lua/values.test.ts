@@ -118,7 +118,7 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
   let clients: WireClient[];
 
   beforeAll(async () => {
-    node = await startCacheNode({ scriptMsMax: 30_000 });
+    node = await startCacheNode();
     server = await startRedisServer();
     clients = await Promise.all([node, server].map(({ port }) => WireClient.to(port)));
   });

@@ -19,7 +19,7 @@ const HASH = each("'HSET', 'h', n, 'v'");
 const FIELDS = ['FIELDS', `${COUNT}`, ...numbers.map(String)];
 
 async function start(policy: 'lru' | 'volatile-lru' | 'noeviction', memoryBytes = MEMORY_BYTES) {
-  const running = await startCacheNode({ memoryBytes, policy, scriptMsMax: 60_000 });
+  const running = await startCacheNode({ memoryBytes, policy });
   const client = await WireClient.to(running.port);
   const domain = running.node.defaultDomain;
   return {
