@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { LIVE_SETTINGS } from '../../../src/model/index.ts';
 import { nodeOptionsOf } from '../../../src/cli/serve/node-options.ts';
 import { keyText } from '../../../src/node/key-text.ts';
-import type { NodeSettings } from '../../../src/node/index.ts';
+import { NODE_SETTINGS, type NodeSettings } from '../../../src/node/index.ts';
 import { PARAMETERS } from '../../../src/node/parameters.ts';
 import { startCacheNode, type RunningNode } from '../../harness/cache-node.ts';
 import { WireClient, type Argument } from '../../harness/wire-client.ts';
@@ -351,7 +351,7 @@ async function check(effect: Effect, set: (world: World) => Promise<void>): Prom
     wallUs: () => (Date.now() + aheadMs) * 1000,
     monotonicUs: () => Math.floor((performance.now() + aheadMs) * 1000),
   };
-  await using running = await startCacheNode({ memoryBytes: 64 * MIB }, clock);
+  await using running = await startCacheNode({ ...NODE_SETTINGS, memoryBytes: 64 * MIB }, clock);
   await using client = await WireClient.to(running.port);
   // A timeout takes effect within two ticks of 100 ms.
   let waitLimitMs = 300;
