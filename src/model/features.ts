@@ -81,6 +81,8 @@ const INTRODUCED_IN = Object.freeze({
   checkedFanOuts: 4,
   /** The longer mark of a node in a proxy's `SCAN` cursor. */
   longScanMarks: 4,
+  /** Nodes announce their shutdown, and the leader plans their handovers. */
+  shutdownNotices: 4,
 });
 
 /** The first version that has the feature. */

@@ -239,6 +239,17 @@ export const fencedCallSchema = z.strictObject({
 export const leaveCallSchema = z.strictObject({ id: nodeIdSchema, bootId: z.string() });
 
 /**
+ * The answer to `node.shutdown`, which a node repeats from the start of its graceful shutdown until
+ * it leaves. The call has the body of `node.leave`. From feature version 4.
+ */
+export const shutdownAnswerSchema = z.strictObject({
+  /** The number of its shards that are still to be handed to replicas. */
+  handovers: count,
+  /** One of its shards has no copy on a remaining node yet, and could get one. */
+  hasLastCopy: z.boolean(),
+});
+
+/**
  * Counts for the tenants that the leader asked about. They are cumulative, so a lost or repeated
  * call is harmless.
  */
@@ -536,6 +547,7 @@ export type HeartbeatAnswer = Readonly<z.infer<typeof heartbeatAnswerSchema>>;
 export type Fence = Readonly<z.infer<typeof fenceSchema>>;
 export type FencedCall = Readonly<z.infer<typeof fencedCallSchema>>;
 export type LeaveCall = Readonly<z.infer<typeof leaveCallSchema>>;
+export type ShutdownAnswer = Readonly<z.infer<typeof shutdownAnswerSchema>>;
 export type ReportCall = Readonly<z.infer<typeof reportCallSchema>>;
 export type ServiceLevelsCall = Readonly<z.infer<typeof serviceLevelsCallSchema>>;
 export type RequestTimesCall = Readonly<z.infer<typeof requestTimesCallSchema>>;

@@ -71,6 +71,9 @@ export const moveWrites = {
       const hint = `See which nodes hold it: cachectl shard show ${id}`;
       throw conflict(`node '${node?.name ?? target}' has no replica of shard ${id}`, hint);
     }
+    if (context.fleet.shuttingDown.has(target)) {
+      throw conflict(`node '${node?.name ?? target}' is shutting down`);
+    }
     return beginMoves(context, {
       // Distinct from an unplanned failover, but a filter for `shard.failover` matches both.
       operation: 'shard.failover.planned',
@@ -100,13 +103,9 @@ export function readShard(draft: Draft, id: ShardId): Stored<Shard> {
 }
 
 /** The most up-to-date live replica. */
-function bestReplica(context: Reading, { id, replicas }: Shard): NodeId {
-  const living = replicas.filter((node) => context.fleet.mayHoldLease(node));
-  const reach = (node: NodeId) => {
-    const report = context.fleet.copyOf(node, id);
-    return report?.isCaughtUp === true ? report.offset : -1;
-  };
-  const best = living.toSorted((one, other) => reach(other) - reach(one))[0];
+function bestReplica({ fleet }: Reading, { id, replicas }: Shard): NodeId {
+  const living = replicas.filter((it) => fleet.mayHoldLease(it) && !fleet.shuttingDown.has(it));
+  const best = fleet.mostRecent(id, living);
   if (best === undefined) {
     throw conflict(`shard ${id} has no live replica`, `See: cachectl shard show ${id}`);
   }

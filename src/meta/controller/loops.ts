@@ -9,6 +9,7 @@ import {
   MoveLoop,
   PlacingLoop,
   RepairLoop,
+  ShutdownLoop,
 } from './moves/index.ts';
 import {
   BootstrapLoop,
@@ -51,6 +52,7 @@ export function makeLoops(
     new TrimLoop(),
     new PlacingLoop(rules, initialNodes, initialNodesMs),
     new MoveLoop(rules),
+    new ShutdownLoop(),
     new RepairLoop(),
     new CutReplicaLoop(),
     new FailbackLoop(),

@@ -30,6 +30,7 @@ import { type Answers, type FleetWatch, type Leases, ReportedTenants } from '../
 import type { Commits } from '../change/index.ts';
 import { Confirmations } from './confirmations.ts';
 import type { ControllerHost, ControllerOptions } from './controller-host.ts';
+import { shutdownAnswer } from './moves/index.ts';
 import type { NodeReports, TakeReport } from './node-reports.ts';
 import {
   type AdmissionView,
@@ -115,6 +116,7 @@ export class NodeSessions {
     else if (method === 'node.report') this.#report(session, body, answer);
     else if (method === 'node.fenced') this.#fenced(body, answer);
     else if (method === 'node.service-levels') this.#takeServiceLevels(body, answer);
+    else if (method === 'node.shutdown') this.#shutdown(body, answer);
     else if (method === 'node.leave') this.#leave(body, answer);
     else if (method === 'node.warm-restart')
       recordOutcome(this.#host, this.#term.commits, body, answer);
@@ -280,6 +282,19 @@ export class NodeSessions {
     const isSo = this.feeds.get(id)?.session === session;
     if (!isSo) answer({ ok: false, error: unknownNode(id) });
     return isSo;
+  }
+
+  #shutdown(body: unknown, answer: Answer): void {
+    const call = parsed(leaveCallSchema, body, answer);
+    if (call === undefined) return;
+    const { leases, fleet } = this.#term;
+    if (!leases.isAliveAs(call.id, call.bootId)) {
+      answer({ ok: false, error: unknownNode(call.id) });
+      return;
+    }
+    if (leases.shutdownAtUs(call.id) === undefined) this.#term.due();
+    leases.beganShutdown(call.id, this.#nowUs());
+    answer({ ok: true, body: shutdownAnswer(fleet.tick(this.#nowUs()), call.id) });
   }
 
   #leave(body: unknown, answer: Answer): void {

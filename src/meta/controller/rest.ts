@@ -11,6 +11,7 @@ export function isAtRest(fleet: Fleet): boolean {
   const { state, members, openMoves } = fleet;
   return (
     openMoves.length === 0 &&
+    fleet.shuttingDown.size === 0 &&
     !isChanging(state) &&
     state.map.shards.every(({ primary }) => primary !== null && fleet.isLive(primary)) &&
     [...members.values()].every((member) => isSettled(fleet, member))

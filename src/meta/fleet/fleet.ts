@@ -46,7 +46,7 @@ export type Life = 'live' | 'found-dead' | 'expiring' | 'dead';
 export interface Member {
   readonly record: NodeRecord;
   readonly life: Life;
-  /** Its process has announced its shutdown. */
+  /** Its process has announced its exit. */
   readonly hasLeft: boolean;
   /** The registered process's last heartbeat; undefined if this leader has received none. */
   readonly heartbeat: HeartbeatCall | undefined;
@@ -73,7 +73,10 @@ export interface Member {
 const FOUND_AGAIN_US_MAX = 3_000_000;
 
 /** What this leader knows from heartbeats. */
-export type Heard = Pick<Leases, 'isAlive' | 'hasLeft' | 'heartbeatOf' | 'heardAgoMs'>;
+export type Heard = Pick<
+  Leases,
+  'isAlive' | 'shutdownAtUs' | 'hasLeft' | 'heartbeatOf' | 'heardAgoMs'
+>;
 type Answered = Pick<Answers, 'to'>;
 
 interface FleetSources extends Pick<Fleet, 'fences' | 'baselines'> {
@@ -98,6 +101,7 @@ export class Fleet {
   readonly #answers: Answered;
   readonly #nowUs: number;
   #leaseholders: readonly Member[] | undefined;
+  #shuttingDown: ReadonlySet<NodeId> | undefined;
   #openMoves: readonly Move[] | undefined;
 
   constructor(
@@ -125,6 +129,24 @@ export class Fleet {
 
   isLive(node: NodeId): boolean {
     return this.lifeOf(node) === 'live';
+  }
+
+  /** Whether it is live, and has not announced its shutdown. */
+  remains(node: NodeId): boolean {
+    return this.isLive(node) && this.#heard.shutdownAtUs(node) === undefined;
+  }
+
+  /** The live nodes that have announced their shutdown to this leader. */
+  get shuttingDown(): ReadonlySet<NodeId> {
+    this.#shuttingDown ??= new Set(
+      [...this.members.keys()].filter((id) => this.isLive(id) && !this.remains(id)),
+    );
+    return this.#shuttingDown;
+  }
+
+  /** The time since it announced its shutdown to this leader; 0 if it has not. */
+  shuttingDownMs(node: NodeId): number {
+    return (this.#nowUs - (this.#heard.shutdownAtUs(node) ?? this.#nowUs)) / 1000;
   }
 
   /** Whether it has certainly stopped serving, so that its shards may be reassigned. */
@@ -191,7 +213,7 @@ export class Fleet {
   /** Nodes that can be given shards now. */
   get takers(): readonly Member[] {
     return [...this.members.values()].filter(
-      ({ record, life }) => life === 'live' && takesShards(record),
+      ({ record }) => this.remains(record.id) && takesShards(record),
     );
   }
 
@@ -234,6 +256,15 @@ export class Fleet {
     const heartbeat = this.members.get(node)?.heartbeat;
     if (heartbeat === undefined || heartbeat.mapEpoch < mapEpochMin) return undefined;
     return copiesIn(heartbeat).get(shard);
+  }
+
+  /** Of these nodes, the one with the most up-to-date copy of the shard. */
+  mostRecent(shard: ShardId, nodes: readonly NodeId[]): NodeId | undefined {
+    const reach = (node: NodeId): number => {
+      const report = this.copyOf(node, shard);
+      return report?.isCaughtUp === true ? report.offset : -1;
+    };
+    return nodes.toSorted((one, other) => reach(other) - reach(one)).at(0);
   }
 
   /** The answers to this leader's seal or freeze with this id, by node. */
@@ -351,6 +382,7 @@ export class FleetWatch {
 export function unheardFleet(state: ClusterState): Fleet {
   const unheard: Heard = {
     isAlive: () => false,
+    shutdownAtUs: () => undefined,
     hasLeft: () => false,
     heartbeatOf: () => undefined,
     heardAgoMs: () => undefined,

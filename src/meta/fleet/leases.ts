@@ -59,6 +59,8 @@ interface NodeLiveness {
   /** Its heartbeats are refused, so that its lease runs out. */
   isExpiring: boolean;
   isDead: boolean;
+  /** When it first announced its graceful shutdown. */
+  shutdownAtUs: number | undefined;
   hasLeft: boolean;
 }
 
@@ -71,6 +73,7 @@ const UNHEARD = Object.freeze({
   adaptiveUs: 0,
   isExpiring: false,
   isDead: false,
+  shutdownAtUs: undefined,
   hasLeft: false,
 });
 
@@ -261,6 +264,16 @@ export class Leases {
     this.#busyUntilUs.delete(node);
   }
 
+  /** The node has begun its graceful shutdown. It keeps serving until it has left. */
+  beganShutdown(node: NodeId, nowUs: number): void {
+    const life = this.#lives.get(node);
+    if (life !== undefined) life.shutdownAtUs ??= nowUs;
+  }
+
+  shutdownAtUs(node: NodeId): number | undefined {
+    return this.#lives.get(node)?.shutdownAtUs;
+  }
+
   /** The node has announced that it has stopped serving, which ends its lease at once. */
   left(node: NodeId, bootId: string): void {
     const life = this.#lives.get(node);
@@ -269,7 +282,7 @@ export class Leases {
     life.hasLeft = true;
   }
 
-  /** Whether its process has announced its shutdown. */
+  /** Whether its process has announced its exit. */
   hasLeft(node: NodeId): boolean {
     return this.#lives.get(node)?.hasLeft === true;
   }

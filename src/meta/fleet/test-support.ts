@@ -102,6 +102,7 @@ export function watchOf(
 ): FleetWatch {
   const all: Heard = {
     isAlive: () => true,
+    shutdownAtUs: () => undefined,
     hasLeft: () => false,
     heartbeatOf: () => undefined,
     heardAgoMs: () => 0,

@@ -46,7 +46,7 @@ import { TrackingCoverage, isAmong } from './tracking-coverage.ts';
 import { LeaderUpdates } from './leader-updates.ts';
 import { listenAndJoin } from './listen.ts';
 import { MetaLink } from './meta-link.ts';
-import { Durability, mustStay } from '../replication/durability.ts';
+import { Durability, hasLastCopy, mustStay } from '../replication/durability.ts';
 import { GracefulShutdown, isHeldUp } from './graceful-shutdown.ts';
 import { dismissProxies, whenProxiesClosed } from './dismiss-proxies.ts';
 import { Publications } from './publications.ts';
@@ -249,9 +249,9 @@ export class Cluster {
       clients: new LastClients(this.#node, this.#forwarders, this.clockUs()),
       // Only a leader can hand shards over.
       isOpen: this.isOpenNow() && this.hasLeader(),
-      savesShards: this.#node.warmRestart !== undefined,
-      mustStay: (remains) =>
-        !isResuming(this.routing) && mustStay(this, hasData, remains, this.link?.lease.untilUs),
+      isAnnounced: hasFeature(this.featureVersion, 'shutdownNotices'),
+      mustStay: (isLast = hasLastCopy(this, hasData)) =>
+        !isResuming(this.routing) && mustStay(this, isLast, this.link?.lease.untilUs),
       isHeldUp: () => isHeldUp(this.replication, this.#node.suspensions),
       giveCopiesAway: () => {
         this.#isEmptying = true;
@@ -267,11 +267,13 @@ export class Cluster {
     const dismissed = dismissProxies(this.#node.sessions.values(), this.featureVersion);
     // Their last replies needed the lease. No write may begin during the wait.
     this.link?.lease.giveUp();
-    // A node that shares a shard with this one counts on its copy until it has left.
-    const isCountedOn = this.routing.map.shards
-      .map(holders)
-      .some((nodes) => nodes.length > 1 && nodes.includes(this.self));
-    if (isCountedOn) this.#leave(done);
+    // The wait would delay a failover from this node, and one to it would miss its save.
+    const saves = this.#node.warmRestart !== undefined;
+    const mayFailOver = this.routing.map.shards.some((shard) => {
+      const role = holders(shard).length > 1 ? roleOf(shard, this.self) : undefined;
+      return role === 'primary' || (saves && role !== undefined);
+    });
+    if (mayFailOver) this.#leave(done);
     else whenProxiesClosed(this.#runtime.timers, dismissed, () => this.#leave(done));
   }
 

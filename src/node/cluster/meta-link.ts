@@ -33,8 +33,9 @@ import {
   type RegisterCall,
   type Revision,
   type SecurePort,
-  type NodeId,
   type ShardId,
+  type ShutdownAnswer,
+  shutdownAnswerSchema,
 } from '../../model/index.ts';
 import { RpcClient, TLS_REQUIRED, type RpcClientState, type RpcOutcome } from '../../rpc/index.ts';
 import {
@@ -204,12 +205,22 @@ export class MetaLink {
     return this.#registration === undefined || this.#isWary ? undefined : this.#client;
   }
 
-  /** Requests a handover of a shard to a replica, by default its best. `answer` gets whether it has begun. */
-  switchAway(shard: ShardId, answer: (hasBegun: boolean) => void, to?: NodeId): void {
-    const body = to === undefined ? { shard } : { shard, to };
+  /** Requests a handover of a shard to its best replica. `answer` gets whether it has begun. */
+  switchAway(shard: ShardId, answer: (hasBegun: boolean) => void): void {
     const leader = this.#ownLeader;
     if (leader === undefined) answer(false);
-    else leader.call('shard.failover', body, SWITCH_TIMEOUT_MS, ({ ok }) => answer(ok));
+    else leader.call('shard.failover', { shard }, SWITCH_TIMEOUT_MS, ({ ok }) => answer(ok));
+  }
+
+  /** Tells the leader that the node is shutting down. `take` gets undefined if no leader answers. */
+  announceShutdown(take: (answer: ShutdownAnswer | undefined) => void): void {
+    const { id, bootId } = this.#options.facts;
+    const call: LeaveCall = { id, bootId };
+    const answered = (outcome: RpcOutcome): void =>
+      take(outcome.ok ? readKnown(shutdownAnswerSchema, outcome.body).data : undefined);
+    const leader = this.#ownLeader;
+    if (leader === undefined) take(undefined);
+    else leader.call('node.shutdown', call, REPORT_TIMEOUT_MS, answered, { isIdempotent: true });
   }
 
   /** Registers again with the current facts. */

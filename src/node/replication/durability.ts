@@ -42,51 +42,48 @@ interface EndingNode {
  * some tenant's writes would be refused without it. False if no node could replace it, or if there
  * is no leader to arrange that.
  *
- * @param remains whether another node is expected to outlast this one
  * @param leasedUntilUs the expiry of its last lease
  */
-export function mustStay(
-  node: EndingNode,
-  hasData: (shard: ShardId) => boolean,
-  remains: (node: NodeId) => boolean,
-  leasedUntilUs = 0,
-): boolean {
+export function mustStay(node: EndingNode, isLast: boolean, leasedUntilUs = 0): boolean {
   if (node.clockUs() >= leasedUntilUs + TIMING.leaderlessMs * 1000) return false;
   const { self, nodes } = node.routing;
   const others = [...nodes.values()].filter(
     ({ id, state = 'up', weight }) => id !== self && state === 'up' && weight > 0,
   );
   if (others.length === 0) return false;
-  return hasLastCopy(node, hasData, remains) || isNeeded(node, others.length);
+  return isLast || isNeeded(node, others.length);
 }
 
-/** Whether it leads a non-empty shard that should have replicas but has no synced one that remains. */
-function hasLastCopy(
+/** Whether it leads a non-empty shard that should have replicas but has no live, synced one. */
+export function hasLastCopy(
   { routing, replication, durability }: EndingNode,
   hasData: (shard: ShardId) => boolean,
-  remains: (node: NodeId) => boolean,
 ): boolean {
-  const { map, self } = routing;
+  const { map, nodes, self } = routing;
   if (durability.copiesWanted === 1) return false;
   return map.shards.some(({ id, primary, replicas }) => {
     if (primary !== self || !hasData(id)) return false;
     const followers = replication.held(id)?.followers;
-    return !replicas.some((node) => remains(node) && followers?.get(node)?.isCaughtUp === true);
+    return !replicas.some(
+      (node) => nodes.get(node)?.state !== 'down' && followers?.get(node)?.isCaughtUp === true,
+    );
   });
 }
 
 /** Whether one of its shards would be left with too few replicas for some tenant's writes. */
 function isNeeded({ routing, tenants, durability }: EndingNode, others: number): boolean {
-  const { map, self } = routing;
+  const { map, nodes, self } = routing;
   const { copiesWanted } = durability;
   let needed = 0;
   for (const { record } of tenants.all()) {
     needed = Math.max(needed, replicasNeeded(record, copiesWanted));
   }
   if (needed === 0 || others <= needed) return false;
+  // Another stopping node that has all its copies moved has no weight.
+  const stays = (node: NodeId): boolean => node !== self && nodes.get(node)?.weight !== 0;
   return map.shards.some((shard) => {
     const members = replicaSet(shard);
-    return members.includes(self) && members.length - 1 <= needed;
+    return members.includes(self) && members.filter(stays).length <= needed;
   });
 }
 

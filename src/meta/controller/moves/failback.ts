@@ -83,6 +83,7 @@ function isSettled(fleet: Fleet): boolean {
   return (
     fleet.openMoves.length === 0 &&
     fleet.unreached.size === 0 &&
+    fleet.shuttingDown.size === 0 &&
     fleet.state.map.shards.every(({ primary }) => isServed(primary))
   );
 }

@@ -55,11 +55,11 @@ export class FreeMemory {
   }
 
   /**
-   * Finds another target when the planned one cannot take the copy, preferably in another zone. A
-   * later rebalance may improve the placement.
+   * Finds another target when the planned one cannot take the copy. A later rebalance may improve
+   * the placement.
    */
   elsewhere(move: PlannedMove): PlannedMove | undefined {
-    const { state, takers } = this.#fleet;
+    const { state } = this.#fleet;
     const { shard: id, to } = move;
     if (to === null) return undefined;
     const shard = state.map.shards[id];
@@ -70,6 +70,19 @@ export class FreeMemory {
       if (old === undefined || takesShards(old)) return undefined;
       [from, reason] = [old.id, 'drain'];
     }
+    const toPrimary = move.toPrimary || from === shard.primary;
+    return this.toNewNode({ shard: id, reason, from, toPrimary });
+  }
+
+  /** Chooses a target without a copy, preferably in another zone, and reserves its memory. */
+  toNewNode({
+    shard: id,
+    reason,
+    from,
+    toPrimary,
+  }: Omit<PlannedMove, 'to'>): PlannedMove | undefined {
+    const { state, takers } = this.#fleet;
+    const shard = state.map.shards[id];
     const zoneOf = (node: NodeId): string | undefined => state.nodes.get(node)?.zone;
     const staying = holders(shard).filter((node) => node !== from);
     const zones = new Set(staying.map(zoneOf));
@@ -80,7 +93,6 @@ export class FreeMemory {
       .map(({ record }) => record)
       .filter((node) => !holders(shard).includes(node.id))
       .sort((one, other) => rank(other) - rank(one));
-    const toPrimary = move.toPrimary || from === shard.primary;
     const moves = others.map((node) => ({ shard: id, reason, from, to: node.id, toPrimary }));
     return moves.find((other) => this.take(other));
   }

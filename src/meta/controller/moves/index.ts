@@ -2,9 +2,9 @@
  * Shard placement: adds, moves and removes copies of shards.
  *
  * A move is a record in the store, created by an admin command or by a planning loop (repair,
- * failback, replacement of cut-off replicas). `MoveLoop` advances it one commit at a time, so a new
- * leader can resume it. The target is in sync before the source is dropped, and a planned change of
- * primary loses no acknowledged write.
+ * failback, shutdowns, replacement of cut-off replicas). `MoveLoop` advances it one commit at a time,
+ * so a new leader can resume it. The target is in sync before the source is dropped, and a planned
+ * change of primary loses no acknowledged write.
  *
  * Shards that move to one node are copied from one source at a time and switched in one commit: any
  * switching shard blocks a client's connection, so one pause costs less than many.
@@ -17,3 +17,4 @@ export { FailbackLoop } from './failback.ts';
 export { PlacingLoop } from './first-placement.ts';
 export { MoveLoop } from './moves.ts';
 export { RepairLoop } from './repair.ts';
+export { shutdownAnswer, ShutdownLoop } from './shutdowns.ts';

@@ -27,6 +27,7 @@ function viewOf(
     moveRevision: 1,
     isLive: () => true,
     isGone: () => false,
+    isShuttingDown: () => false,
     takesShards: () => true,
     unreachedMs: () => 0,
     reportOf: (node) => reports.get(node),

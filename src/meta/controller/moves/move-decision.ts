@@ -48,6 +48,8 @@ export interface MoveView {
   isLive(node: NodeId): boolean;
   /** Down for too long to be waited for, or removed. */
   isGone(node: NodeId): boolean;
+  /** Live, but about to leave. */
+  isShuttingDown(node: NodeId): boolean;
   /** Whether the node is eligible for new shards. */
   takesShards(node: NodeId): boolean;
   /** How long the node has been cut off from all others or from the shard's primary; else 0. */
@@ -100,6 +102,9 @@ const UNREACHED =
   'other nodes cannot reach the target at its announced address, or it cannot reach the primary';
 
 export function decideMove(move: Move, view: MoveView): MoveDecision {
+  if (blocksShutdown(move, view)) {
+    return abort(move, view, 'the primary is shutting down, and the target is down or stopping');
+  }
   switch (move.phase) {
     case 'pending':
       return move.isPaused ? WAIT : begin(move, view);
@@ -113,6 +118,13 @@ export function decideMove(move: Move, view: MoveView): MoveDecision {
     case 'aborted':
       return WAIT;
   }
+}
+
+/** Whether the move waits for its target, while the shard must go to another node at once. */
+function blocksShutdown({ phase, to }: Move, { shard, isLive, isShuttingDown }: MoveView): boolean {
+  if (phase !== 'pending' && phase !== 'copying') return false;
+  if (to === null || shard.primary === null || !isShuttingDown(shard.primary)) return false;
+  return !isLive(to) || isShuttingDown(to);
 }
 
 function abort({ to }: Move, { shard }: MoveView, error: string): MoveDecision {
@@ -230,7 +242,8 @@ function leave(
 function mayBeginSwitch(to: NodeId, view: MoveView): boolean {
   const report = view.reportOf(to);
   const isRested = view.sinceFailureMs === undefined || view.sinceFailureMs >= SWITCH_AGAIN_MS;
-  if (!isRested || !hasLivePrimary(view) || !view.isLive(to)) return false;
+  if (!isRested || !hasLivePrimary(view) || !view.isLive(to) || view.isShuttingDown(to))
+    return false;
   return report !== undefined && view.rules.mayJoin(report, view.shard, 0) && view.maySwitch();
 }
 

@@ -196,6 +196,7 @@ export class MoveLoop implements ControllerLoop {
       moveRevision,
       isLive: (node) => fleet.isLive(node),
       isGone: (node) => fleet.isGone(node),
+      isShuttingDown: (node) => fleet.shuttingDown.has(node),
       takesShards: (node) => {
         const record = state.nodes.get(node);
         return record !== undefined && takesShards(record);

@@ -13,6 +13,7 @@ import {
   replicaSet,
   takesShards,
   type NodeId,
+  type NodeRecord,
   type PlannedMove,
   type ShardId,
   type ShardMap,
@@ -101,9 +102,13 @@ export class RepairLoop implements ControllerLoop {
   }
 }
 
-/** Dead nodes that are still awaited. */
+/** Dead nodes that are still awaited, and those that are shutting down with their copies. */
 function awaitedNodes(fleet: Fleet): ReadonlySet<NodeId> {
-  return new Set([...fleet.members.keys()].filter((id) => fleet.isDown(id) && !fleet.isGone(id)));
+  const isAwaited = (node: NodeRecord): boolean =>
+    fleet.isDown(node.id)
+      ? !fleet.isGone(node.id)
+      : fleet.shuttingDown.has(node.id) && takesShards(node);
+  return new Set([...fleet.state.nodes.values()].filter(isAwaited).map(({ id }) => id));
 }
 
 /**

@@ -10,7 +10,7 @@ export const NODE_METHODS = [
   ...['node.heartbeat-changes', 'node.busy', 'node.rejoin', 'node.warm-restart', 'node.functions'],
   ...['node.service-levels', 'node.hot-keys', 'node.request-times', 'node.details'],
   ...['node.losses', 'node.interruptions', 'node.work', 'node.workloads'],
-  ...['node.guardrails', 'node.curves', 'node.refusals', 'node.usage'],
+  ...['node.guardrails', 'node.curves', 'node.refusals', 'node.usage', 'node.shutdown'],
 ];
 
 /** Parses a call's body. If it is invalid, answers with an error and returns undefined. */

@@ -1,7 +1,7 @@
 /** A node that stops lets proxies read its last replies before the map says that it has left. */
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
-import { NODES } from '../../../../../test/harness/simulated/cluster.ts';
+import { NODES, ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 import { WarmWorld } from '../../../../../test/harness/simulated/warm-restart.ts';
 import { nodeOptions } from '../../../../../test/harness/simulated/world.ts';
 import { nodeIdOfName } from '../../../../model/index.ts';
@@ -35,6 +35,25 @@ test.each(Object.entries(STOPS))('replies in flight at %s reach their clients', 
   cluster.until(() => world.isDown('n1'));
   cluster.run(100);
   expect([producer.replies, served.replies, waiting.replies]).toEqual([['1'], ['queue,job'], []]);
+});
+
+test('a node that has handed its shards over waits for its last replies to be read', () => {
+  const cluster = new ScriptedCluster();
+  const [name, client] = [cluster.nodeOf('queue'), cluster.connect('x1')];
+  const node = cluster.process(name);
+  client.ask(['RPUSH', 'queue', 'job']);
+  const { network } = cluster.simulation;
+  const toProxy = network.link(node, cluster.process('x1'));
+  network.cut(toProxy);
+  expect(client.ask(['LPOP', 'queue'])).toBe('');
+  const exit = (): void => void node.schedule(0, 'exit', () => node.kill());
+  cluster.simulation.step(node, 'signal', () => cluster.nodes.get(name)?.stop(exit));
+  cluster.until(() => cluster.nodes.get(name)?.cluster?.isOpenNow() === false);
+  cluster.run(DELAY_MS);
+  network.heal(toProxy);
+  cluster.until(() => node.status === 'down');
+  cluster.run(100);
+  expect(client.replies).toEqual(['1', 'job']);
 });
 
 test('an unreachable proxy does not keep a node from leaving, and others lose no write', () => {

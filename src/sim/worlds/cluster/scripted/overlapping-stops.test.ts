@@ -5,7 +5,8 @@ import { z } from 'zod';
 import { EFFORT, sampled } from '../../../../../test/harness/effort.ts';
 import { NODES, ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 import { WarmWorld } from '../../../../../test/harness/simulated/warm-restart.ts';
-import { nodeOptions } from '../../../../../test/harness/simulated/world.ts';
+import { META_PEERS, nodeOptions } from '../../../../../test/harness/simulated/world.ts';
+import { nodeIdOfName, roleOf } from '../../../../model/index.ts';
 import { Stream, type Draws } from '../../../kernel/keyed-random.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, at) => `key:${at}`);
@@ -14,11 +15,11 @@ const GAPS_MS = [0, 1, 2, 4, 10, 20, 80, 300, 490, 500, 510, 550, 700, 1200, 150
 const SEEDS = Array.from({ length: 40 * EFFORT }, (_, at) => at + 1);
 const FEW_SEEDS = sampled(SEEDS.slice(0, 8 * EFFORT), 8);
 
-/** The nodes that have asked for all their copies to be moved, which makes full nodes evict keys. */
-const emptied = ({ leadingPeer }: ScriptedCluster): string[] =>
-  [...leadingPeer.state.nodes.values()]
-    .filter(({ name, weight }) => name.startsWith('n') && weight === 0)
-    .map(({ name }) => name);
+/** The shards that were given new copies outside a rebalance, for which full nodes evict keys. */
+const copied = ({ leadingPeer }: ScriptedCluster, afterMove = 0): number[] =>
+  [...leadingPeer.state.moves.values()]
+    .filter(({ id, reason }) => id > afterMove && (reason === 'repair' || reason === 'drain'))
+    .map(({ shard }) => shard);
 
 class Run {
   readonly draws: Draws;
@@ -26,7 +27,7 @@ class Run {
   /** In the order in which they stop. The first two share a shard. */
   readonly nodes: readonly string[];
 
-  constructor(seed: number) {
+  constructor(seed: number, metaPeers: readonly string[] = ['m1']) {
     const draws = new Stream(seed, 'overlapping stops').sequence(0);
     this.draws = draws;
     const nodes = Array.from({ length: draws.pick([3, 4, 5]) }, (_, at) => `n${at + 1}`);
@@ -34,7 +35,7 @@ class Run {
     const shards = draws.pick([1, 3, 8]);
     this.cluster = new ScriptedCluster({
       ...{ seed, nodes, shards },
-      ...{ metaPeers: ['m1'], network: { latency } },
+      ...{ metaPeers, network: { latency } },
     });
     const client = this.cluster.connect('x1', ...KEYS.map((key) => ['SET', key, key]));
     this.cluster.until(() => client.replies.length === KEYS.length);
@@ -123,18 +124,29 @@ test.each(FEW_SEEDS)('two stops copy nothing if there are two replicas, seed %i'
     cluster.leadingPeer.state.map.shards.every(({ replicas }) => replicas.length === 2),
   );
   cluster.run(1000);
+  const lastMove = Math.max(...cluster.leadingPeer.state.moves.keys());
   run.stop(nodes.slice(0, 2), GAPS_MS);
-  expect([emptied(cluster), run.values()]).toEqual([[], KEYS]);
+  expect([copied(cluster, lastMove), run.values()]).toEqual([[], KEYS]);
 });
 
 test.each(FEW_SEEDS)('one stop during a rebalance copies nothing more, seed %i', (seed) => {
   const run = new Run(seed);
   run.beginRebalance();
   expect(run.stop([run.draws.pick([...run.nodes, 'n9'])], [])).toBeLessThan(5000);
-  expect([emptied(run.cluster), run.values()]).toEqual([[], KEYS]);
+  expect([copied(run.cluster), run.values()]).toEqual([[], KEYS]);
 });
 
-test.each(FEW_SEEDS)('a stopping node that gets a shard back copies nothing, seed %i', (seed) => {
+test.each(FEW_SEEDS)('only the shards of two stopping nodes are copied, seed %i', (seed) => {
+  const run = new Run(seed);
+  const pair = run.nodes.slice(0, 2);
+  const shared = run.cluster.leadingPeer.state.map.shards
+    .filter((shard) => pair.every((name) => roleOf(shard, nodeIdOfName(name)) !== undefined))
+    .map(({ id }) => id);
+  expect(run.stop(pair, GAPS_MS)).toBeLessThan(5000);
+  expect([copied(run.cluster), run.values()]).toEqual([shared, KEYS]);
+});
+
+test.each(FEW_SEEDS)('a stopping node is given no shard, seed %i', (seed) => {
   const run = new Run(seed);
   const { cluster } = run;
   const { id: shard } = cluster.shardOf(KEYS[0]);
@@ -142,9 +154,45 @@ test.each(FEW_SEEDS)('a stopping node that gets a shard back copies nothing, see
   run.signal(to);
   cluster.untilFailover(KEYS[0]);
   cluster.run(run.draws.below(400));
-  assert(cluster.call('shard.failover', { shard, to })?.ok);
-  expect(cluster.until(() => cluster.process(to).status === 'down')).toBeLessThan(8000);
-  expect([emptied(cluster), run.values()]).toEqual([[], KEYS]);
+  expect(cluster.call('shard.failover', { shard, to })).toMatchObject({
+    error: { message: `node '${to}' is shutting down` },
+  });
+  expect(cluster.until(() => cluster.process(to).status === 'down')).toBeLessThan(2000);
+  expect([copied(cluster), run.values()]).toEqual([[], KEYS]);
+});
+
+test.each(FEW_SEEDS)('a node that stops beside a crashed one keeps its keys, seed %i', (seed) => {
+  const run = new Run(seed);
+  const [crashed, stopped] = run.nodes;
+  run.cluster.process(crashed).kill();
+  run.cluster.run(run.draws.pick([0, 50, 300, 900, 1500, 3000]));
+  expect(run.stop([stopped], [])).toBeLessThan(8000);
+  expect(run.values()).toEqual(KEYS);
+});
+
+test.each(FEW_SEEDS)('overlapping stops outlast a change of the leader, seed %i', (seed) => {
+  const run = new Run(seed, META_PEERS);
+  const { cluster, draws } = run;
+  const pair = run.nodes.slice(0, 2);
+  run.signal(pair[0]);
+  cluster.run(draws.pick([0, 10, 300, 700]));
+  run.signal(pair[1]);
+  cluster.run(draws.pick([0, 5, 50, 500, 1010, 1100]));
+  cluster.leader.kill();
+  cluster.until(() => pair.every((name) => cluster.process(name).status === 'down'));
+  expect(run.values()).toEqual(KEYS);
+});
+
+test.each(FEW_SEEDS)('synchronous writes go on after overlapping stops, seed %i', (seed) => {
+  const run = new Run(seed);
+  const { cluster, nodes } = run;
+  assert(cluster.call('tenant.update', { name: 'default', ack: 'replica' })?.ok);
+  if (nodes.length === 3) cluster.addNode('n9');
+  cluster.run(1000);
+  run.stop(nodes.slice(0, 2), GAPS_MS);
+  const client = cluster.connect('x1', ...KEYS.map((key) => ['APPEND', key, '']));
+  cluster.run(2000);
+  expect(client.replies).toEqual(KEYS.map(({ length }) => `${length}`));
 });
 
 test.each(sampled([0, 10, 150, 200], 4))('nodes that save copy nothing, %i ms apart', (gapMs) => {
@@ -156,7 +204,7 @@ test.each(sampled([0, 10, 150, 200], 4))('nodes that save copy nothing, %i ms ap
     cluster.run(gapMs);
   }
   cluster.until(() => NODES.every((name) => world.isDown(name)));
-  expect(emptied(cluster)).toEqual([]);
+  expect(copied(cluster)).toEqual([]);
   for (const name of NODES) world.start(name);
   expect(world.ask('x1', ...KEYS.map((key) => ['GET', key]))).toEqual(KEYS);
 });

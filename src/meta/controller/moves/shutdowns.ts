@@ -1,0 +1,104 @@
+/**
+ * Moves shards off the nodes that have announced their shutdown, and tells each what it must wait
+ * for (`node/cluster/graceful-shutdown.ts`). Only the leader knows all of these nodes, so only it
+ * can tell which copies will remain.
+ *
+ * A shard goes to its best remaining replica. If there is none, it is copied to another node, which
+ * may evict keys for it. No other data is copied: the nodes usually return before repair begins.
+ */
+import {
+  replicaSet,
+  type Move,
+  type NodeId,
+  type PlannedMove,
+  type Shard,
+  type ShardId,
+  type ShutdownAnswer,
+} from '../../../model/index.ts';
+import {
+  Change,
+  type ControllerLoop,
+  type LoopStep,
+  type LoopTime,
+  NO_STEP,
+} from '../../change/index.ts';
+import type { Fleet } from '../../fleet/index.ts';
+import { FreeMemory } from './free-memory.ts';
+
+/** Nothing is copied this soon after a node's announcement: all other nodes may be stopping too. */
+const COPY_AFTER_MS = 1000;
+/** Moves per commit; the rest go into later commits. */
+const MOVES_MAX = 256;
+
+export class ShutdownLoop implements ControllerLoop {
+  readonly name = 'shutdowns';
+
+  step(fleet: Fleet, { wallMs }: LoopTime): LoopStep {
+    const { state, shuttingDown } = fleet;
+    if (shuttingDown.size === 0) return NO_STEP;
+    const moving = new Set(fleet.openMoves.map(({ shard }) => shard));
+    const memory = new FreeMemory(fleet, wallMs, []);
+    const mayCopy = canCopy(fleet);
+    const planned = state.map.shards.flatMap((shard): PlannedMove | [] => {
+      const { id, primary } = shard;
+      if (primary === null || !shuttingDown.has(primary) || moving.has(id)) return [];
+      const promotion = { shard: id, from: null, toPrimary: true };
+      const to = successorOf(fleet, shard);
+      if (to !== undefined) return { ...promotion, reason: 'switch', to };
+      if (!mayCopy || fleet.shuttingDownMs(primary) < COPY_AFTER_MS) return [];
+      return memory.toNewNode({ ...promotion, reason: 'repair' }) ?? [];
+    });
+    if (planned.length === 0) return NO_STEP;
+    const change = new Change(state, wallMs);
+    for (const { id, shard, oldPrimary } of change.begin(state.map, planned.slice(0, MOVES_MAX))) {
+      change.event({
+        operation: 'shard.failover.planned',
+        subject: `shard ${shard}`,
+        message: `move ${id}: node ${fleet.nameOf(oldPrimary ?? null)} is shutting down`,
+      });
+    }
+    return { commit: change };
+  }
+}
+
+/**
+ * What a node that is shutting down must wait for. It does not wait for a handover behind a move
+ * that copies data, which may take long: the shard then fails over when the node leaves.
+ */
+export function shutdownAnswer(fleet: Fleet, node: NodeId): ShutdownAnswer {
+  const held = fleet.state.map.shards.filter((shard) => replicaSet(shard).includes(node));
+  const active = new Map<ShardId, Move>(fleet.openMoves.toReversed().map((it) => [it.shard, it]));
+  const sinceMs = fleet.shuttingDownMs(node);
+  const handovers = held.filter(
+    (shard) =>
+      shard.primary === node &&
+      (active.get(shard.id)?.reason ?? 'switch') === 'switch' &&
+      successorOf(fleet, shard) !== undefined,
+  );
+  return {
+    handovers: handovers.length,
+    hasLastCopy: canCopy(fleet) && held.some((shard) => !hasRemainingCopy(fleet, shard, sinceMs)),
+  };
+}
+
+/** After `cluster stop`, no replicas are made until all nodes are back. */
+function canCopy({ state, takers }: Fleet): boolean {
+  return (state.settings?.replicas ?? 0) > 0 && !state.isResuming && takers.length > 0;
+}
+
+function successorOf(fleet: Fleet, { id, replicas }: Shard): NodeId | undefined {
+  const fits = (node: NodeId): boolean => fleet.copyOf(node, id)?.isLacking !== true;
+  return fleet.mostRecent(
+    id,
+    replicas.filter((node) => fleet.remains(node) && fits(node)),
+  );
+}
+
+/** A node without a heartbeat in the last `sinceMs` may have crashed before the shutdown began. */
+function hasRemainingCopy(fleet: Fleet, shard: Shard, sinceMs: number): boolean {
+  return replicaSet(shard).some((node) => {
+    if (!fleet.remains(node) || (fleet.heardAgoMs(node) ?? Infinity) >= sinceMs) return false;
+    const { isCaughtUp = false, isLacking = false } = fleet.copyOf(node, shard.id) ?? {};
+    return node === shard.primary || (isCaughtUp && !isLacking);
+  });
+}
