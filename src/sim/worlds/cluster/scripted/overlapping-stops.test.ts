@@ -94,8 +94,8 @@ class Run {
     return cluster.until(() => names.every((name) => cluster.process(name).status === 'down'));
   }
 
-  values(): string[] {
-    const client = this.cluster.connect('x1', ...KEYS.map((key) => ['GET', key]));
+  values(keys = KEYS): string[] {
+    const client = this.cluster.connect('x1', ...keys.map((key) => ['GET', key]));
     this.cluster.run(2000);
     return client.replies;
   }
@@ -109,6 +109,38 @@ test.each(sampled(SEEDS, 8))('all keys outlast overlapping stops, seed %i', (see
   const count = draws.chance([1, 3]) ? nodes.length - 1 : 2;
   run.stop(nodes.slice(0, count), GAPS_MS);
   expect(run.values()).toEqual(KEYS);
+});
+
+test.each(FEW_SEEDS)('hasty restarts lose no acknowledged write, seed %i', (seed) => {
+  const run = new Run(seed);
+  const { cluster, draws, nodes } = run;
+  const settings = { replicas: draws.pick([1, 1, 2]), ack: draws.pick(['primary', 'replica']) };
+  assert(cluster.call('tenant.update', { name: 'default', ...settings })?.ok);
+  if (draws.chance([1, 3])) run.beginRebalance();
+  const client = cluster.connect('x1');
+  const written: string[] = [];
+  const stopping = new Set<string>();
+  for (let round = 0; round < 12 || stopping.size > 0; round++) {
+    // The last node keeps running.
+    const name = draws.pick(nodes.slice(0, -1));
+    if (round < 12 && !stopping.has(name)) {
+      stopping.add(name);
+      run.signal(name);
+    }
+    for (let left = draws.pick([1, 2, 10, 30, 60]); left > 0; left--) {
+      written.push(`written:${written.length}`);
+      client.send(['SET', `written:${written.length - 1}`, 'v']);
+      cluster.run(draws.pick([1, 20, 50]));
+    }
+    for (const down of [...stopping].filter((it) => cluster.process(it).status === 'down')) {
+      stopping.delete(down);
+      cluster.process(down).start();
+    }
+  }
+  cluster.until(() => client.replies.length === written.length);
+  expect(new Set(client.replies)).toEqual(new Set(['OK']));
+  expect(run.values()).toEqual(KEYS);
+  expect(new Set(run.values(written))).toEqual(new Set(['v']));
 });
 
 test.each(FEW_SEEDS)('all nodes can stop at once, seed %i', (seed) => {
