@@ -221,7 +221,8 @@ export class GracefulShutdown {
     const { timers, clients, routing, isAnnounced, isOpen } = this.#host;
     const isUpToDate = !isAnnounced || !isOpen || this.#askedAtEpoch === routing.map.epoch;
     const isReady = checks <= 0 || (clients.haveLeft() && isUpToDate && !awaitsFailover(routing));
-    if (this.#answer?.hasLastCopy === true && this.#mustStay()) this.#stayOnceCopied();
+    // It may have become a replica since the last check, or others may have stopped.
+    if (this.#answer !== undefined && this.#mustStay()) this.#stayOnceCopied();
     else if (isReady && !this.#isHeldUp()) this.#part();
     else this.#timer = timers.after(TICK_MS, () => this.#partOnceLeft(checks - 1));
   }
