@@ -120,9 +120,10 @@ test.each(FEW_SEEDS)('hasty restarts lose no acknowledged write, seed %i', (seed
   const client = cluster.connect('x1');
   const written: string[] = [];
   const stopping = new Set<string>();
+  // As many nodes keep running as a write needs.
+  const restarted = nodes.slice(0, settings.ack === 'primary' ? -1 : -2);
   for (let round = 0; round < 12 || stopping.size > 0; round++) {
-    // The last node keeps running.
-    const name = draws.pick(nodes.slice(0, -1));
+    const name = draws.pick(restarted);
     if (round < 12 && !stopping.has(name)) {
       stopping.add(name);
       run.signal(name);
@@ -135,6 +136,7 @@ test.each(FEW_SEEDS)('hasty restarts lose no acknowledged write, seed %i', (seed
     for (const down of [...stopping].filter((it) => cluster.process(it).status === 'down')) {
       stopping.delete(down);
       cluster.process(down).start();
+      cluster.run(draws.pick([1, 5, 100]));
     }
   }
   cluster.until(() => client.replies.length === written.length);
