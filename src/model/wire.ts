@@ -247,6 +247,10 @@ export const shutdownAnswerSchema = z.strictObject({
   handovers: count,
   /** One of its shards has no copy on a remaining node yet, and could get one. */
   hasLastCopy: z.boolean(),
+  /** The same, counting only nodes that the leader has heard from since the first call. */
+  mayHaveLastCopy: z.boolean(),
+  /** Some tenant's writes would have too few replicas without it, and other nodes can replace it. */
+  isNeededForWrites: z.boolean(),
 });
 
 /**

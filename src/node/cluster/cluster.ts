@@ -46,7 +46,7 @@ import { TrackingCoverage, isAmong } from './tracking-coverage.ts';
 import { LeaderUpdates } from './leader-updates.ts';
 import { listenAndJoin } from './listen.ts';
 import { MetaLink } from './meta-link.ts';
-import { Durability, hasLastCopy, mustStay } from '../replication/durability.ts';
+import { Durability, mustStay } from '../replication/durability.ts';
 import { GracefulShutdown, isHeldUp } from './graceful-shutdown.ts';
 import { dismissProxies, whenProxiesClosed } from './dismiss-proxies.ts';
 import { Publications } from './publications.ts';
@@ -250,8 +250,8 @@ export class Cluster {
       // Only a leader can hand shards over.
       isOpen: this.isOpenNow() && this.hasLeader(),
       isAnnounced: hasFeature(this.featureVersion, 'shutdownNotices'),
-      mustStay: (isLast = hasLastCopy(this, hasData)) =>
-        !isResuming(this.routing) && mustStay(this, isLast, this.link?.lease.untilUs),
+      mustStay: () =>
+        !isResuming(this.routing) && mustStay(this, hasData, this.link?.lease.untilUs),
       isHeldUp: () => isHeldUp(this.replication, this.#node.suspensions),
       giveCopiesAway: () => {
         this.#isEmptying = true;

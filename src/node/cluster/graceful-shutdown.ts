@@ -26,6 +26,8 @@ const COPY_MS = 20_000;
 const STAY_MS = 500;
 /** The longest wait for the remaining clients to leave. */
 const SEND_AWAY_MS = 4000;
+/** How long it waits for a new leader after a failed call. It may still have to save its data. */
+const LEADERLESS_MS = 4000;
 /** How often it goes back to waiting for handovers, as after a failover to it. */
 const ROUNDS_MAX = 3;
 const TICK_MS = 100;
@@ -44,12 +46,8 @@ export interface ShutdownHost {
   readonly isOpen: boolean;
   /** Whether the leader plans the handovers and copies. */
   readonly isAnnounced: boolean;
-  /**
-   * Whether other nodes must, and can, copy its data first.
-   *
-   * @param hasLastCopy the default is the node's own view
-   */
-  mustStay(hasLastCopy?: boolean): boolean;
+  /** Whether other nodes must, and can, copy its data first, as far as the node itself can tell. */
+  mustStay(): boolean;
   isHeldUp(): boolean;
   /** Asks the leader to move all copies off this node. */
   giveCopiesAway(): void;
@@ -78,7 +76,7 @@ function awaitsFailover({ map, nodes, self }: ShutdownHost['routing']): boolean 
 
 export class GracefulShutdown {
   readonly #host: ShutdownHost;
-  /** The shards whose handover it has requested itself. */
+  /** The shards that it led at the start, and has not handed over yet. */
   readonly #shards = new Set<ShardId>();
   readonly #waiting: Array<() => void> = [];
   #phase: 'switching' | 'copying' | 'staying' | 'over' = 'switching';
@@ -88,6 +86,9 @@ export class GracefulShutdown {
   #ticksSinceHeldUp = 0;
   #givesCopiesAway = false;
   #answer: ShutdownAnswer | undefined;
+  /** Set while its calls fail. */
+  #leaderlessTimer: Timer | undefined;
+  #isLeaderLost = false;
   /** Undefined while a call is in flight. */
   #askTimer: Timer | undefined;
   /** The epoch of its map when it made the last call that has ended. */
@@ -101,12 +102,12 @@ export class GracefulShutdown {
     const own = routing.map.shards.filter(
       ({ primary, replicas }) => isOpen && primary === routing.self && replicas.length > 0,
     );
+    for (const { id } of own) this.#shards.add(id);
     if (own.length === 0) this.#switched(0);
     if (isAnnounced) {
       this.#ask();
       return;
     }
-    for (const { id } of own) this.#shards.add(id);
     for (const { id } of own) {
       link.switchAway(id, (hasBegun) => {
         if (!hasBegun) this.#left(id);
@@ -142,19 +143,19 @@ export class GracefulShutdown {
       this.#askedAtEpoch = epoch;
       this.#askTimer = timers.after(routing.map.epoch === epoch ? TICK_MS : 0, () => this.#ask());
       if (answer !== undefined) this.#take(answer);
+      else this.#leaderlessTimer ??= timers.after(LEADERLESS_MS, () => (this.#isLeaderLost = true));
     });
   }
 
   #take(answer: ShutdownAnswer): void {
-    const { handovers } = answer;
-    const hasProgressed = handovers < (this.#answer?.handovers ?? 0);
     this.#answer = answer;
-    if (handovers === 0) {
+    this.#leaderlessTimer?.cancel();
+    this.#leaderlessTimer = undefined;
+    this.#isLeaderLost = false;
+    if (answer.handovers === 0) {
       this.#switched(STAY_MS);
     } else if (this.#phase === 'staying' && this.#roundsLeft-- > 0) {
       this.#phase = 'switching';
-      this.#timer = this.#awaitNext();
-    } else if (this.#phase === 'switching' && hasProgressed) {
       this.#timer = this.#awaitNext();
     }
   }
@@ -183,7 +184,15 @@ export class GracefulShutdown {
   }
 
   #mustStay(): boolean {
-    return this.#host.mustStay(this.#answer?.hasLastCopy);
+    return !this.#isLeaderLost && this.#isNeeded();
+  }
+
+  #isNeeded(): boolean {
+    if (this.#answer === undefined) return this.#host.mustStay();
+    const { hasLastCopy, mayHaveLastCopy, isNeededForWrites } = this.#answer;
+    return (
+      isNeededForWrites || (this.#leaderlessTimer === undefined ? mayHaveLastCopy : hasLastCopy)
+    );
   }
 
   /** @param stayMs how long to keep redirecting clients */
@@ -199,7 +208,8 @@ export class GracefulShutdown {
     this.#phase = 'copying';
     this.#timer?.cancel();
     // Full nodes evict keys for every copy. The leader moves the last ones by itself.
-    if (!this.#givesCopiesAway && host.mustStay(host.isAnnounced ? false : undefined)) {
+    const mustEmpty = host.isAnnounced ? this.#answer?.isNeededForWrites : host.mustStay();
+    if (mustEmpty === true && !this.#givesCopiesAway) {
       this.#givesCopiesAway = true;
       host.giveCopiesAway();
     }
@@ -228,7 +238,7 @@ export class GracefulShutdown {
   }
 
   #part(): void {
-    if (this.#answer?.hasLastCopy === true || this.#mustStay()) {
+    if (this.#isNeeded()) {
       this.#host.log.write(
         'warn',
         "shutdown: other nodes have not taken over this node's shards, so keys may be lost or writes refused",
@@ -239,6 +249,7 @@ export class GracefulShutdown {
 
   #end(): void {
     this.#timer?.cancel();
+    this.#leaderlessTimer?.cancel();
     this.#askTimer?.cancel();
     this.#askTimer = undefined;
     this.#shards.clear();

@@ -75,6 +75,7 @@ const REGISTER_RETRY_MS = 250;
 /** Many times longer than it takes to declare a stopped node dead. */
 const REFUSED_MS = 10_000;
 const REPORT_TIMEOUT_MS = 2000;
+const SHUTDOWN_TIMEOUT_MS = 1000;
 const LEAVE_TIMEOUT_MS = 500;
 const SWITCH_TIMEOUT_MS = 10_000;
 /** Delay of an early heartbeat, so that changes are batched. */
@@ -216,11 +217,13 @@ export class MetaLink {
   announceShutdown(take: (answer: ShutdownAnswer | undefined) => void): void {
     const { id, bootId } = this.#options.facts;
     const call: LeaveCall = { id, bootId };
-    const answered = (outcome: RpcOutcome): void =>
-      take(outcome.ok ? readKnown(shutdownAnswerSchema, outcome.body).data : undefined);
+    const answered = (outcome: RpcOutcome): void => {
+      const answer = outcome.ok ? readKnown(shutdownAnswerSchema, outcome.body) : undefined;
+      take(answer?.success === true ? answer.data : undefined);
+    };
     const leader = this.#ownLeader;
     if (leader === undefined) take(undefined);
-    else leader.call('node.shutdown', call, REPORT_TIMEOUT_MS, answered, { isIdempotent: true });
+    else leader.call('node.shutdown', call, SHUTDOWN_TIMEOUT_MS, answered, { isIdempotent: true });
   }
 
   /** Registers again with the current facts. */

@@ -11,7 +11,6 @@ import {
   replicasNeeded,
   TIMING,
   type Ack,
-  type NodeId,
   type ShardId,
   type Tenant,
 } from '../../model/index.ts';
@@ -44,23 +43,27 @@ interface EndingNode {
  *
  * @param leasedUntilUs the expiry of its last lease
  */
-export function mustStay(node: EndingNode, isLast: boolean, leasedUntilUs = 0): boolean {
+export function mustStay(
+  node: EndingNode,
+  hasData: (shard: ShardId) => boolean,
+  leasedUntilUs = 0,
+): boolean {
   if (node.clockUs() >= leasedUntilUs + TIMING.leaderlessMs * 1000) return false;
   const { self, nodes } = node.routing;
   const others = [...nodes.values()].filter(
     ({ id, state = 'up', weight }) => id !== self && state === 'up' && weight > 0,
   );
-  if (others.length === 0) return false;
-  return isLast || isNeeded(node, others.length);
+  return hasLastCopy(node, hasData, others.length) || isNeeded(node, others.length);
 }
 
 /** Whether it leads a non-empty shard that should have replicas but has no live, synced one. */
-export function hasLastCopy(
+function hasLastCopy(
   { routing, replication, durability }: EndingNode,
   hasData: (shard: ShardId) => boolean,
+  others: number,
 ): boolean {
   const { map, nodes, self } = routing;
-  if (durability.copiesWanted === 1) return false;
+  if (durability.copiesWanted === 1 || others === 0) return false;
   return map.shards.some(({ id, primary, replicas }) => {
     if (primary !== self || !hasData(id)) return false;
     const followers = replication.held(id)?.followers;
@@ -72,18 +75,16 @@ export function hasLastCopy(
 
 /** Whether one of its shards would be left with too few replicas for some tenant's writes. */
 function isNeeded({ routing, tenants, durability }: EndingNode, others: number): boolean {
-  const { map, nodes, self } = routing;
+  const { map, self } = routing;
   const { copiesWanted } = durability;
   let needed = 0;
   for (const { record } of tenants.all()) {
     needed = Math.max(needed, replicasNeeded(record, copiesWanted));
   }
   if (needed === 0 || others <= needed) return false;
-  // Another stopping node that has all its copies moved has no weight.
-  const stays = (node: NodeId): boolean => node !== self && nodes.get(node)?.weight !== 0;
   return map.shards.some((shard) => {
     const members = replicaSet(shard);
-    return members.includes(self) && members.filter(stays).length <= needed;
+    return members.includes(self) && members.length - 1 <= needed;
   });
 }
 

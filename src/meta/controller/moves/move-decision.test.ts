@@ -28,6 +28,7 @@ function viewOf(
     isLive: () => true,
     isGone: () => false,
     isShuttingDown: () => false,
+    isEndangered: false,
     takesShards: () => true,
     unreachedMs: () => 0,
     reportOf: (node) => reports.get(node),

@@ -50,6 +50,8 @@ export interface MoveView {
   isGone(node: NodeId): boolean;
   /** Live, but about to leave. */
   isShuttingDown(node: NodeId): boolean;
+  /** The primary is shutting down, and no replica remains. */
+  readonly isEndangered: boolean;
   /** Whether the node is eligible for new shards. */
   takesShards(node: NodeId): boolean;
   /** How long the node has been cut off from all others or from the shard's primary; else 0. */
@@ -102,9 +104,8 @@ const UNREACHED =
   'other nodes cannot reach the target at its announced address, or it cannot reach the primary';
 
 export function decideMove(move: Move, view: MoveView): MoveDecision {
-  if (blocksShutdown(move, view)) {
-    return abort(move, view, 'the primary is shutting down, and the target is down or stopping');
-  }
+  const obstacle = obstacleToShutdown(move, view);
+  if (obstacle !== undefined) return abort(move, view, obstacle);
   switch (move.phase) {
     case 'pending':
       return move.isPaused ? WAIT : begin(move, view);
@@ -120,11 +121,17 @@ export function decideMove(move: Move, view: MoveView): MoveDecision {
   }
 }
 
-/** Whether the move waits for its target, while the shard must go to another node at once. */
-function blocksShutdown({ phase, to }: Move, { shard, isLive, isShuttingDown }: MoveView): boolean {
-  if (phase !== 'pending' && phase !== 'copying') return false;
-  if (to === null || shard.primary === null || !isShuttingDown(shard.primary)) return false;
-  return !isLive(to) || isShuttingDown(to);
+/** Why the move would keep the shard on a primary that is shutting down; else undefined. */
+function obstacleToShutdown(move: Move, view: MoveView): string | undefined {
+  const { phase, to, isPaused } = move;
+  const { primary } = view.shard;
+  if (phase !== 'pending' && phase !== 'copying') return undefined;
+  if (primary === null || !view.isShuttingDown(primary)) return undefined;
+  if (to !== null && !remains(to, view)) {
+    return 'the primary is shutting down, and the target is down or shutting down';
+  }
+  if (!view.isEndangered || !isPaused) return undefined;
+  return 'the move is paused, and the primary is shutting down with the last copy';
 }
 
 function abort({ to }: Move, { shard }: MoveView, error: string): MoveDecision {
@@ -160,7 +167,7 @@ function begin(move: Move, view: MoveView): MoveDecision {
   if (view.unreachedMs(to) > 0) return waitToBeReached(to, move, view);
   const isSourceLeft = from === null || !members.includes(from);
   if (isSourceLeft && isSurplus(move, view)) return abort(move, view, FULLY_REPLICATED);
-  if (!view.isLive(to) || !hasLivePrimary(view) || !view.mayCopy()) return WAIT;
+  if (!remains(to, view) || !hasLivePrimary(view) || !view.mayCopy()) return WAIT;
   return join(to, view);
 }
 
@@ -184,6 +191,9 @@ function waitToBeReached(to: NodeId, move: Move, view: MoveView): MoveDecision {
   return view.unreachedMs(to) < GONE_AFTER_MS ? WAIT : abort(move, view, UNREACHED);
 }
 
+const remains = (node: NodeId, view: MoveView): boolean =>
+  view.isLive(node) && !view.isShuttingDown(node);
+
 function hasLivePrimary({ shard, isLive }: MoveView): boolean {
   return shard.primary !== null && isLive(shard.primary);
 }
@@ -206,7 +216,7 @@ function copy(move: Move, view: MoveView): MoveDecision {
   if (!replicaSet(shard).includes(to) && !shard.learners.includes(to)) {
     return view.isLive(to) ? join(to, view) : WAIT;
   }
-  if (move.isPaused || !hasLivePrimary(view) || !view.isLive(to)) return WAIT;
+  if (move.isPaused || !hasLivePrimary(view) || !remains(to, view)) return WAIT;
   const report = view.reportOf(to);
   if (report?.isLacking === true) return abort(move, view, NO_MEMORY);
   if (report === undefined || !rules.mayJoin(report, shard, 0)) return WAIT;
@@ -242,8 +252,7 @@ function leave(
 function mayBeginSwitch(to: NodeId, view: MoveView): boolean {
   const report = view.reportOf(to);
   const isRested = view.sinceFailureMs === undefined || view.sinceFailureMs >= SWITCH_AGAIN_MS;
-  if (!isRested || !hasLivePrimary(view) || !view.isLive(to) || view.isShuttingDown(to))
-    return false;
+  if (!isRested || !hasLivePrimary(view) || !remains(to, view)) return false;
   return report !== undefined && view.rules.mayJoin(report, view.shard, 0) && view.maySwitch();
 }
 

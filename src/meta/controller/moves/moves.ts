@@ -39,6 +39,7 @@ import {
   type MoveView,
   type StreamPosition,
 } from './move-decision.ts';
+import { isEndangered } from './shutdowns.ts';
 import type { ControllerRules } from '../../rules.ts';
 
 /** Concurrency limits for moves. */
@@ -146,8 +147,13 @@ export class MoveLoop implements ControllerLoop {
     );
     const left = openMoves.filter(({ id }) => !endedIds.has(id));
     const counts = new Counts(fleet, left, isReady);
+    // Last copies must not queue behind other moves, which may be throttled.
+    const isUrgent = ({ shard }: Move): boolean => isEndangered(fleet, state.map.shards[shard]);
+    const urgent = new Counts(fleet, left.filter(isUrgent), isReady);
     steps.length = 0;
-    for (const move of moves) if (move.phase !== 'dropping') decide(move, counts);
+    for (const move of moves) {
+      if (move.phase !== 'dropping') decide(move, isUrgent(move) ? urgent : counts);
+    }
     const begun = this.#together(steps, waiting, nowUs);
     const taken = [...ended, ...begun];
     pushes.push(...this.#thaws(fleet, first, nowUs), ...this.#throttles(fleet, first, nowUs));
@@ -187,6 +193,8 @@ export class MoveLoop implements ControllerLoop {
     const { id, to, joinsAt } = move;
     const moveRevision = state.revisionOf(METADATA_KEYS.move(id));
     const memory = this.#memories.get(id);
+    const isUrgent = isEndangered(fleet, shard);
+    const batch = (): Iterable<Move> => (isUrgent ? [] : state.moves.values());
     const sinceFailureUs = memory?.failedAtUs === undefined ? undefined : nowUs - memory.failedAtUs;
     return {
       shard,
@@ -197,6 +205,7 @@ export class MoveLoop implements ControllerLoop {
       isLive: (node) => fleet.isLive(node),
       isGone: (node) => fleet.isGone(node),
       isShuttingDown: (node) => fleet.shuttingDown.has(node),
+      isEndangered: isUrgent,
       takesShards: (node) => {
         const record = state.nodes.get(node);
         return record !== undefined && takesShards(record);
@@ -215,7 +224,7 @@ export class MoveLoop implements ControllerLoop {
           ?.positions.find((position) => position.shard === shard.id),
       mayCopy: () => this.#isSettled(to, nowUs) && counts.mayCopy(shard, move),
       maySwitch: () =>
-        (move.phase !== 'copying' || this.#handover.mayBegin(move, state.moves.values(), nowUs)) &&
+        (move.phase !== 'copying' || this.#handover.mayBegin(move, batch(), nowUs)) &&
         counts.maySwitch(shard) &&
         (to === null || !fleet.isJustBack(to)),
       sincePhaseMs: (nowUs - (memory?.sinceUs ?? nowUs)) / 1000,
@@ -275,7 +284,13 @@ export class MoveLoop implements ControllerLoop {
   }
 
   /** A throttle without a rate also tells the primary that a move waits for its followers. */
-  #throttles({ state }: Fleet, first: ReadonlyMap<ShardId, Move>, nowUs: number): NodePush[] {
+  #throttles(fleet: Fleet, first: ReadonlyMap<ShardId, Move>, nowUs: number): NodePush[] {
+    const { state } = fleet;
+    const moving = [...first.keys()].map((id) => state.map.shards[id]);
+    // A node's full syncs to one target run at the pace of the slowest.
+    const unthrottled = new Set(
+      moving.filter((shard) => isEndangered(fleet, shard)).map(({ primary }) => primary),
+    );
     return [...first.values()].flatMap((move): NodePush[] => {
       const { id, phase, shard, to, isPaused, throttleBytes } = move;
       const { primary: node, replicas } = state.map.shards[shard];
@@ -283,7 +298,7 @@ export class MoveLoop implements ControllerLoop {
       const awaitsReplica =
         phase === 'pending' && !isPaused && isLate && to !== null && replicas.includes(to);
       if ((phase !== 'copying' && !awaitsReplica) || node === null) return [];
-      const rate = awaitsReplica ? undefined : throttleBytes;
+      const rate = awaitsReplica || unthrottled.has(node) ? undefined : throttleBytes;
       const bytesPerSecond = isPaused ? 0 : rate;
       const body = bytesPerSecond === undefined ? { shard } : { shard, bytesPerSecond };
       const push: NodePush = { node, topic: 'throttle', body };

@@ -8,6 +8,7 @@
  */
 import {
   replicaSet,
+  replicasNeeded,
   type Move,
   type NodeId,
   type PlannedMove,
@@ -68,23 +69,45 @@ export class ShutdownLoop implements ControllerLoop {
 export function shutdownAnswer(fleet: Fleet, node: NodeId): ShutdownAnswer {
   const held = fleet.state.map.shards.filter((shard) => replicaSet(shard).includes(node));
   const active = new Map<ShardId, Move>(fleet.openMoves.toReversed().map((it) => [it.shard, it]));
-  const sinceMs = fleet.shuttingDownMs(node);
   const handovers = held.filter(
     (shard) =>
       shard.primary === node &&
       (active.get(shard.id)?.reason ?? 'switch') === 'switch' &&
       successorOf(fleet, shard) !== undefined,
   );
+  const copies = canCopy(fleet) ? held.map((shard) => remainingCopies(fleet, shard)) : [];
+  // Any other node may have crashed before this one began to shut down.
+  const isHeard = (other: NodeId): boolean =>
+    (fleet.heardAgoMs(other) ?? Infinity) < fleet.shuttingDownMs(node);
   return {
     handovers: handovers.length,
-    hasLastCopy: canCopy(fleet) && held.some((shard) => !hasRemainingCopy(fleet, shard, sinceMs)),
+    hasLastCopy: copies.some((nodes) => nodes.length === 0),
+    mayHaveLastCopy: copies.some((nodes) => !nodes.some(isHeard)),
+    isNeededForWrites: canCopy(fleet) && lackReplicas(fleet, held),
   };
 }
 
-/** After `cluster stop`, no replicas are made until all nodes are back. */
-function canCopy({ state, takers }: Fleet): boolean {
-  return (state.settings?.replicas ?? 0) > 0 && !state.isResuming && takers.length > 0;
+function lackReplicas(fleet: Fleet, shards: readonly Shard[]): boolean {
+  const { settings, tenants } = fleet.state;
+  const copies = (settings?.replicas ?? 0) + 1;
+  let needed = 0;
+  for (const tenant of tenants.values()) needed = Math.max(needed, replicasNeeded(tenant, copies));
+  const isShort = (shard: Shard): boolean =>
+    replicaSet(shard).filter((node) => fleet.remains(node)).length <= needed;
+  return needed > 0 && fleet.takers.length > needed && shards.some(isShort);
 }
+
+/** Whether the shard is lost at its primary's exit unless it is copied to another node. */
+export function isEndangered(fleet: Fleet, shard: Shard): boolean {
+  const isLeft = shard.primary !== null && fleet.shuttingDown.has(shard.primary);
+  return isLeft && wantsReplicas(fleet) && successorOf(fleet, shard) === undefined;
+}
+
+/** After `cluster stop`, no replicas are made until all nodes are back. */
+const wantsReplicas = ({ state }: Fleet): boolean =>
+  (state.settings?.replicas ?? 0) > 0 && !state.isResuming;
+
+const canCopy = (fleet: Fleet): boolean => wantsReplicas(fleet) && fleet.takers.length > 0;
 
 function successorOf(fleet: Fleet, { id, replicas }: Shard): NodeId | undefined {
   const fits = (node: NodeId): boolean => fleet.copyOf(node, id)?.isLacking !== true;
@@ -94,11 +117,10 @@ function successorOf(fleet: Fleet, { id, replicas }: Shard): NodeId | undefined 
   );
 }
 
-/** A node without a heartbeat in the last `sinceMs` may have crashed before the shutdown began. */
-function hasRemainingCopy(fleet: Fleet, shard: Shard, sinceMs: number): boolean {
-  return replicaSet(shard).some((node) => {
-    if (!fleet.remains(node) || (fleet.heardAgoMs(node) ?? Infinity) >= sinceMs) return false;
+/** The remaining nodes that have a complete copy. */
+function remainingCopies(fleet: Fleet, shard: Shard): NodeId[] {
+  return replicaSet(shard).filter((node) => {
     const { isCaughtUp = false, isLacking = false } = fleet.copyOf(node, shard.id) ?? {};
-    return node === shard.primary || (isCaughtUp && !isLacking);
+    return fleet.remains(node) && (node === shard.primary || (isCaughtUp && !isLacking));
   });
 }

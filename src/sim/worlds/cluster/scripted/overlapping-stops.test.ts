@@ -64,14 +64,14 @@ class Run {
   }
 
   /** A shard that is being moved cannot be handed to its replica. */
-  beginRebalance(): void {
+  beginRebalance(terms: { readonly throttleBytes?: number } = {}): void {
     const { cluster } = this;
     cluster.addNode('n9');
     cluster.run(1000);
     const planned = cluster.call('rebalance.plan', {});
     assert(planned?.ok);
     const { plan } = z.object({ plan: z.number() }).parse(planned.body);
-    const applied = cluster.call('rebalance.apply', { plan });
+    const applied = cluster.call('rebalance.apply', { plan, ...terms });
     assert(applied?.ok, applied?.ok === false ? applied.error : undefined);
     cluster.run(this.draws.below(100));
   }
@@ -180,6 +180,31 @@ test.each(FEW_SEEDS)('only the shards of two stopping nodes are copied, seed %i'
   expect([copied(run.cluster), run.values()]).toEqual([shared, KEYS]);
 });
 
+test.each(FEW_SEEDS)('a slow rebalance does not hold last copies up, seed %i', (seed) => {
+  const run = new Run(seed);
+  const { cluster, draws } = run;
+  const large = KEYS.map((key) => ['SETRANGE', `large:${key}`, '20000', 'v']);
+  const client = cluster.connect('x1', ...large);
+  cluster.until(() => client.replies.length === large.length);
+  run.beginRebalance({ throttleBytes: 1024 });
+  for (const move of [...cluster.leadingPeer.state.moves.keys()]) {
+    if (draws.chance([1, 3])) cluster.call('move.pause', { move });
+  }
+  expect(run.stop(run.nodes.slice(0, 2), GAPS_MS)).toBeLessThan(10_000);
+  expect(run.values()).toEqual(KEYS);
+});
+
+test.each(FEW_SEEDS)('a stop does not wait for a control plane that is gone, seed %i', (seed) => {
+  const run = new Run(seed);
+  const { cluster, draws, nodes } = run;
+  const names = nodes.slice(0, draws.pick([1, 2]));
+  for (const name of names) run.signal(name);
+  cluster.run(draws.pick([0, 5, 20, 100, 400]));
+  cluster.leader.kill();
+  const ms = cluster.until(() => names.every((name) => cluster.process(name).status === 'down'));
+  expect(ms).toBeLessThan(names.length === 1 ? 5000 : 8000);
+});
+
 test.each(FEW_SEEDS)('a stopping node is given no shard, seed %i', (seed) => {
   const run = new Run(seed);
   const { cluster } = run;
@@ -220,9 +245,10 @@ test.each(FEW_SEEDS)('overlapping stops outlast a change of the leader, seed %i'
 test.each(FEW_SEEDS)('synchronous writes go on after overlapping stops, seed %i', (seed) => {
   const run = new Run(seed);
   const { cluster, nodes } = run;
-  assert(cluster.call('tenant.update', { name: 'default', ack: 'replica' })?.ok);
+  const replicas = run.draws.pick([1, 2]);
+  assert(cluster.call('tenant.update', { name: 'default', ack: 'replica', replicas })?.ok);
   if (nodes.length === 3) cluster.addNode('n9');
-  cluster.run(1000);
+  cluster.run(3000);
   run.stop(nodes.slice(0, 2), GAPS_MS);
   const client = cluster.connect('x1', ...KEYS.map((key) => ['APPEND', key, '']));
   cluster.run(2000);
