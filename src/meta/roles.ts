@@ -42,7 +42,7 @@ const TENANT_FIELDS: Readonly<Record<string, 'name' | 'tenant'>> = {
 };
 
 /** How the audit log names the holder. */
-const holderName = ({ name, id }: AdminToken): string => `${name} (${id})`;
+export const holderName = ({ name, id }: AdminToken): string => `${name} (${id})`;
 
 /** Authorizes a call. Returns its body, with the actor added to a write, or a `CachectlError`. */
 export function asHolder(

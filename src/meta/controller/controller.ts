@@ -93,7 +93,7 @@ export class Controller {
     const { hotKeys, history, losses, interruptions, guardrails, usage } = this.#reports;
     const loops = [
       restore,
-      ...makeLoops({ ...options, times }, (node) => this.#feeds.get(node)?.details),
+      ...makeLoops({ ...options, times }, this.#feeds),
       ...[this.objectives, new HotKeyLoop(hotKeys), history, losses],
       ...[interruptions, guardrails, usage],
     ];

@@ -1,6 +1,7 @@
 /** The loops of a controller, in the order in which they are stepped. */
 import type { LeaseTimes, NodeDetailsCall, NodeId } from '../../model/index.ts';
 import type { ControllerLoop } from '../change/index.ts';
+import { holderName } from '../roles.ts';
 import type { ControllerRules } from '../rules.ts';
 import {
   AbsenceLoop,
@@ -19,7 +20,14 @@ import {
   ReplicaCountLoop,
   RolloutLoop,
 } from './settings/index.ts';
-import { CapacityLoop, DeathLoop, FenceLoop, StopLoop, WitnessLoop } from './nodes/index.ts';
+import {
+  CapacityLoop,
+  DeathLoop,
+  FenceLoop,
+  type NodeFeed,
+  StopLoop,
+  WitnessLoop,
+} from './nodes/index.ts';
 import { PromotionLoop, ReceiptBoundLoop } from './failover/index.ts';
 import { TrimLoop } from './trim.ts';
 
@@ -37,8 +45,14 @@ export interface LoopOptions {
 /** Creates fresh loops for each leadership term. */
 export function makeLoops(
   options: LoopOptions,
-  detailsOf: (node: NodeId) => NodeDetailsCall | undefined,
+  feeds: ReadonlyMap<NodeId, NodeFeed>,
 ): readonly ControllerLoop[] {
+  const detailsOf = (node: NodeId): NodeDetailsCall | undefined => feeds.get(node)?.details;
+  const actorOf = (node: NodeId): string | undefined => {
+    const session = feeds.get(node)?.session;
+    if (session === undefined) return undefined;
+    return session.holder === undefined ? `rpc ${session.remote.host}` : holderName(session.holder);
+  };
   const { times, rules, newCluster, initialNodes, initialNodesMs } = options;
   return [
     new BootstrapLoop(newCluster),
@@ -52,7 +66,7 @@ export function makeLoops(
     new TrimLoop(),
     new PlacingLoop(rules, initialNodes, initialNodesMs),
     new MoveLoop(rules),
-    new ShutdownLoop(),
+    new ShutdownLoop(actorOf),
     new RepairLoop(),
     new CutReplicaLoop(),
     new FailbackLoop(),

@@ -33,6 +33,12 @@ const MOVES_MAX = 256;
 
 export class ShutdownLoop implements ControllerLoop {
   readonly name = 'shutdowns';
+  readonly #actorOf: (node: NodeId) => string | undefined;
+
+  /** @param actorOf how the audit log names a node's credentials */
+  constructor(actorOf: (node: NodeId) => string | undefined) {
+    this.#actorOf = actorOf;
+  }
 
   step(fleet: Fleet, { wallMs }: LoopTime): LoopStep {
     const { state, shuttingDown } = fleet;
@@ -52,11 +58,13 @@ export class ShutdownLoop implements ControllerLoop {
     if (planned.length === 0) return NO_STEP;
     const change = new Change(state, wallMs);
     for (const { id, shard, oldPrimary } of change.begin(state.map, planned.slice(0, MOVES_MAX))) {
-      change.event({
+      const asked = change.fork(oldPrimary === undefined ? undefined : this.#actorOf(oldPrimary));
+      asked.event({
         operation: 'shard.failover.planned',
         subject: `shard ${shard}`,
-        message: `move ${id}: node ${fleet.nameOf(oldPrimary ?? null)} is shutting down`,
+        message: `move ${id}`,
       });
+      change.merge(asked);
     }
     return { commit: change };
   }
