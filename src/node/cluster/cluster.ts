@@ -47,7 +47,7 @@ import { LeaderUpdates } from './leader-updates.ts';
 import { listenAndJoin } from './listen.ts';
 import { MetaLink } from './meta-link.ts';
 import { Durability, mustStay } from '../replication/durability.ts';
-import { GracefulShutdown, isHeldUp } from './graceful-shutdown.ts';
+import { awaitsFailover, GracefulShutdown, isHeldUp } from './graceful-shutdown.ts';
 import { dismissProxies, whenProxiesClosed } from './dismiss-proxies.ts';
 import { Publications } from './publications.ts';
 import { replicationOptionsOf } from './replication-options.ts';
@@ -253,6 +253,7 @@ export class Cluster {
       mustStay: () =>
         !isResuming(this.routing) && mustStay(this, hasData, this.link?.lease.untilUs),
       isHeldUp: () => isHeldUp(this.replication, this.#node.suspensions),
+      awaitsFailover: () => awaitsFailover(this.replication, this.routing.map),
       giveCopiesAway: () => {
         this.#isEmptying = true;
         this.link?.factsChanged();

@@ -25,7 +25,7 @@ beforeEach(() => {
   endedAtMs = undefined;
   mustStay = isHeldUp = false;
   givesAwayAtMs = undefined;
-  const routing = { self, nodes: new Map(), map: mapOf(1, [self, self, self], [self, other]) };
+  const routing = { self, map: mapOf(1, [self, self, self], [self, other]) };
   const gracefulShutdown = new GracefulShutdown({
     timers: {
       after: (delayMs, callback) => {
@@ -46,6 +46,7 @@ beforeEach(() => {
     isAnnounced: false,
     mustStay: () => mustStay,
     isHeldUp: () => isHeldUp,
+    awaitsFailover: () => false,
     giveCopiesAway: () => (givesAwayAtMs = queue.nowUs / 1000),
   });
   gracefulShutdown.whenOver(() => (endedAtMs = queue.nowUs / 1000));

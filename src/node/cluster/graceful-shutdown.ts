@@ -11,7 +11,7 @@
  * The leader may be stopping too, so it waits only briefly after each handover. Time in which a long
  * request or its replication holds a shard up does not count, or acknowledged writes would be lost.
  */
-import type { ShardId, ShutdownAnswer } from '../../model/index.ts';
+import type { ShardId, ShardMap, ShutdownAnswer } from '../../model/index.ts';
 import type { Log, Timer, Timers } from '../../base/runtime/index.ts';
 import type { LastClients } from '../client-compat/last-clients.ts';
 import type { MetaLink } from './meta-link.ts';
@@ -39,7 +39,7 @@ const HELD_UP_TICKS = 30_000 / TICK_MS;
 export interface ShutdownHost {
   readonly timers: Timers;
   readonly log: Log;
-  readonly routing: Pick<Routing, 'self' | 'map' | 'nodes'>;
+  readonly routing: Pick<Routing, 'self' | 'map'>;
   readonly link: Pick<MetaLink, 'switchAway' | 'announceShutdown'>;
   readonly clients: Pick<LastClients, 'redirect' | 'sendAway' | 'haveLeft'>;
   /** Whether it can hand shards over. If not, other nodes may have them already. */
@@ -49,6 +49,7 @@ export interface ShutdownHost {
   /** Whether other nodes must, and can, copy its data first, as far as the node itself can tell. */
   mustStay(): boolean;
   isHeldUp(): boolean;
+  awaitsFailover(): boolean;
   /** Asks the leader to move all copies off this node. */
   giveCopiesAway(): void;
 }
@@ -66,12 +67,9 @@ export function isHeldUp(
   );
 }
 
-/** Whether it has a replica of a shard whose primary is down. It must not be promoted unawares. */
-function awaitsFailover({ map, nodes, self }: ShutdownHost['routing']): boolean {
-  return map.shards.some(
-    ({ primary, replicas }) =>
-      replicas.includes(self) && (primary === null || nodes.get(primary)?.state === 'down'),
-  );
+/** Whether a failover has sealed one of its copies. If it left now, it might be promoted unawares. */
+export function awaitsFailover({ shards }: Pick<Replication, 'shards'>, map: ShardMap): boolean {
+  return [...shards].some(({ id, epochMin }) => epochMin > map.shards[id].epoch);
 }
 
 export class GracefulShutdown {
@@ -230,7 +228,8 @@ export class GracefulShutdown {
   #partOnceLeft(checks: number): void {
     const { timers, clients, routing, isAnnounced, isOpen } = this.#host;
     const isUpToDate = !isAnnounced || !isOpen || this.#askedAtEpoch === routing.map.epoch;
-    const isReady = checks <= 0 || (clients.haveLeft() && isUpToDate && !awaitsFailover(routing));
+    const isReady =
+      checks <= 0 || (clients.haveLeft() && isUpToDate && !this.#host.awaitsFailover());
     // It may have become a replica since the last check, or others may have stopped.
     if (this.#answer !== undefined && this.#mustStay()) this.#stayOnceCopied();
     else if (isReady && !this.#isHeldUp()) this.#part();
