@@ -238,10 +238,12 @@ export const fencedCallSchema = z.strictObject({
  */
 export const leaveCallSchema = z.strictObject({ id: nodeIdSchema, bootId: z.string() });
 
-/**
- * The answer to `node.shutdown`, which a node repeats from the start of its graceful shutdown until
- * it leaves. The call has the body of `node.leave`. From feature version 4.
- */
+/** A node repeats this from the start of its graceful shutdown until it leaves. From feature version 4. */
+export const shutdownCallSchema = leaveCallSchema.extend({
+  /** Whether it will save the shards that it leads at its exit. */
+  savesData: z.boolean(),
+});
+
 export const shutdownAnswerSchema = z.strictObject({
   /** The number of its shards that are still to be handed to replicas. */
   handovers: count,
@@ -551,6 +553,7 @@ export type HeartbeatAnswer = Readonly<z.infer<typeof heartbeatAnswerSchema>>;
 export type Fence = Readonly<z.infer<typeof fenceSchema>>;
 export type FencedCall = Readonly<z.infer<typeof fencedCallSchema>>;
 export type LeaveCall = Readonly<z.infer<typeof leaveCallSchema>>;
+export type ShutdownCall = Readonly<z.infer<typeof shutdownCallSchema>>;
 export type ShutdownAnswer = Readonly<z.infer<typeof shutdownAnswerSchema>>;
 export type ReportCall = Readonly<z.infer<typeof reportCallSchema>>;
 export type ServiceLevelsCall = Readonly<z.infer<typeof serviceLevelsCallSchema>>;

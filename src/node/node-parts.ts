@@ -81,6 +81,7 @@ export interface NodeParts {
     | {
         readonly keys: Readonly<Record<'loaded' | 'dropped', number>>;
         readonly isBlocking: boolean;
+        isSaveWanted: boolean;
       }
     | undefined;
 

@@ -13,6 +13,7 @@ import {
   rejoinCallSchema,
   reportCallSchema,
   serviceLevelsCallSchema,
+  shutdownCallSchema,
   usageCallSchema,
   withLease,
   type BusyCall,
@@ -285,15 +286,15 @@ export class NodeSessions {
   }
 
   #shutdown(body: unknown, answer: Answer): void {
-    const call = parsed(leaveCallSchema, body, answer);
+    const call = parsed(shutdownCallSchema, body, answer);
     if (call === undefined) return;
     const { leases, fleet } = this.#term;
     if (!leases.isAliveAs(call.id, call.bootId)) {
       answer({ ok: false, error: unknownNode(call.id) });
       return;
     }
-    if (leases.shutdownAtUs(call.id) === undefined) this.#term.due();
-    leases.beganShutdown(call.id, this.#nowUs());
+    if (leases.shutdownOf(call.id) === undefined) this.#term.due();
+    leases.beganShutdown(call, this.#nowUs());
     answer({ ok: true, body: shutdownAnswer(fleet.tick(this.#nowUs()), call.id) });
   }
 

@@ -29,6 +29,7 @@ import {
   type NodeRecord,
   type ReportCall,
   type Revision,
+  type Shard,
   type ShardId,
   type ShardReport,
 } from '../../model/index.ts';
@@ -75,7 +76,7 @@ const FOUND_AGAIN_US_MAX = 3_000_000;
 /** What this leader knows from heartbeats. */
 export type Heard = Pick<
   Leases,
-  'isAlive' | 'shutdownAtUs' | 'hasLeft' | 'heartbeatOf' | 'heardAgoMs'
+  'isAlive' | 'shutdownOf' | 'hasLeft' | 'heartbeatOf' | 'heardAgoMs'
 >;
 type Answered = Pick<Answers, 'to'>;
 
@@ -133,7 +134,7 @@ export class Fleet {
 
   /** Whether it is live, and has not announced its shutdown. */
   remains(node: NodeId): boolean {
-    return this.isLive(node) && this.#heard.shutdownAtUs(node) === undefined;
+    return this.isLive(node) && this.#heard.shutdownOf(node) === undefined;
   }
 
   /** The live nodes that have announced their shutdown to this leader. */
@@ -146,7 +147,21 @@ export class Fleet {
 
   /** The time since it announced its shutdown to this leader; 0 if it has not. */
   shuttingDownMs(node: NodeId): number {
-    return (this.#nowUs - (this.#heard.shutdownAtUs(node) ?? this.#nowUs)) / 1000;
+    return (this.#nowUs - (this.#heard.shutdownOf(node)?.atUs ?? this.#nowUs)) / 1000;
+  }
+
+  /**
+   * Whether the shard is left to its primary's warm restart, because its replicas shut down at the
+   * same time. A copy would make full nodes evict keys, and a failover would invalidate the save.
+   */
+  isLeftToSave({ primary, replicas }: Shard): boolean {
+    if (primary === null || this.#heard.shutdownOf(primary)?.savesData !== true) return false;
+    if (!this.isLive(primary) && !this.#heard.hasLeft(primary)) return false;
+    const overlaps = (node: NodeId): boolean =>
+      this.shuttingDown.has(node) ||
+      (this.#heard.hasLeft(node) &&
+        (this.heardAgoMs(node) ?? Infinity) <= this.shuttingDownMs(primary));
+    return replicas.some(overlaps) && !replicas.some((node) => this.remains(node));
   }
 
   /** Whether it has certainly stopped serving, so that its shards may be reassigned. */
@@ -382,7 +397,7 @@ export class FleetWatch {
 export function unheardFleet(state: ClusterState): Fleet {
   const unheard: Heard = {
     isAlive: () => false,
-    shutdownAtUs: () => undefined,
+    shutdownOf: () => undefined,
     hasLeft: () => false,
     heartbeatOf: () => undefined,
     heardAgoMs: () => undefined,

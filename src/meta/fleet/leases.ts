@@ -22,6 +22,7 @@ import {
   type HeartbeatCall,
   type LeaseTimes,
   type NodeId,
+  type ShutdownCall,
 } from '../../model/index.ts';
 import { invariant, Lag, type ProbeResult } from '../../base/runtime/index.ts';
 import type { ControllerRules } from '../rules.ts';
@@ -34,6 +35,12 @@ const LATE_HEARTBEATS = 2;
 const ARRIVAL_US = 100_000;
 /** Long enough that peers which are all starved do not spend their CPU on changes of leader. */
 const UNDECIDED_US = 5_000_000;
+
+/** A node's first announcement of its graceful shutdown. */
+interface Shutdown {
+  readonly atUs: number;
+  readonly savesData: boolean;
+}
 
 interface NodeLiveness {
   readonly bootId: string;
@@ -59,8 +66,7 @@ interface NodeLiveness {
   /** Its heartbeats are refused, so that its lease runs out. */
   isExpiring: boolean;
   isDead: boolean;
-  /** When it first announced its graceful shutdown. */
-  shutdownAtUs: number | undefined;
+  shutdown: Shutdown | undefined;
   hasLeft: boolean;
 }
 
@@ -73,7 +79,7 @@ const UNHEARD = Object.freeze({
   adaptiveUs: 0,
   isExpiring: false,
   isDead: false,
-  shutdownAtUs: undefined,
+  shutdown: undefined,
   hasLeft: false,
 });
 
@@ -265,13 +271,13 @@ export class Leases {
   }
 
   /** The node has begun its graceful shutdown. It keeps serving until it has left. */
-  beganShutdown(node: NodeId, nowUs: number): void {
-    const life = this.#lives.get(node);
-    if (life !== undefined) life.shutdownAtUs ??= nowUs;
+  beganShutdown({ id, savesData }: ShutdownCall, nowUs: number): void {
+    const life = this.#lives.get(id);
+    if (life !== undefined) life.shutdown ??= { atUs: nowUs, savesData };
   }
 
-  shutdownAtUs(node: NodeId): number | undefined {
-    return this.#lives.get(node)?.shutdownAtUs;
+  shutdownOf(node: NodeId): Shutdown | undefined {
+    return this.#lives.get(node)?.shutdown;
   }
 
   /** The node has announced that it has stopped serving, which ends its lease at once. */

@@ -102,7 +102,7 @@ export function watchOf(
 ): FleetWatch {
   const all: Heard = {
     isAlive: () => true,
-    shutdownAtUs: () => undefined,
+    shutdownOf: () => undefined,
     hasLeft: () => false,
     heartbeatOf: () => undefined,
     heardAgoMs: () => 0,

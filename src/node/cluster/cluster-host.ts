@@ -60,6 +60,7 @@ export interface ClusterHost extends AuthNode, ReplicatingNode {
         offer(): SavedShards | undefined;
         readonly isLoading: boolean;
         readonly isBlocking: boolean;
+        readonly isSaveWanted: boolean;
         mapChanged(): void;
         whenLoaded(callback: () => void): void;
       }

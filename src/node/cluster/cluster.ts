@@ -250,6 +250,7 @@ export class Cluster {
       // Only a leader can hand shards over.
       isOpen: this.isOpenNow() && this.hasLeader(),
       isAnnounced: hasFeature(this.featureVersion, 'shutdownNotices'),
+      savesData: this.#node.warmRestart?.isSaveWanted === true,
       mustStay: () =>
         !isResuming(this.routing) && mustStay(this, hasData, this.link?.lease.untilUs),
       isHeldUp: () => isHeldUp(this.replication, this.#node.suspensions),

@@ -44,6 +44,7 @@ beforeEach(() => {
     },
     isOpen: true,
     isAnnounced: false,
+    savesData: false,
     mustStay: () => mustStay,
     isHeldUp: () => isHeldUp,
     awaitsFailover: () => false,

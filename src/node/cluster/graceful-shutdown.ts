@@ -46,6 +46,8 @@ export interface ShutdownHost {
   readonly isOpen: boolean;
   /** Whether the leader plans the handovers and copies. */
   readonly isAnnounced: boolean;
+  /** Whether it saves the shards that it leads at its exit. */
+  readonly savesData: boolean;
   /** Whether other nodes must, and can, copy its data first, as far as the node itself can tell. */
   mustStay(): boolean;
   isHeldUp(): boolean;
@@ -132,11 +134,11 @@ export class GracefulShutdown {
   }
 
   #ask(): void {
-    const { link, routing, timers } = this.#host;
+    const { link, routing, timers, savesData } = this.#host;
     const { epoch } = routing.map;
     this.#askTimer?.cancel();
     this.#askTimer = undefined;
-    link.announceShutdown((answer) => {
+    link.announceShutdown(savesData, (answer) => {
       if (this.#phase === 'over') return;
       this.#askedAtEpoch = epoch;
       this.#askTimer = timers.after(routing.map.epoch === epoch ? TICK_MS : 0, () => this.#ask());

@@ -36,6 +36,7 @@ import {
   type ShardId,
   type ShutdownAnswer,
   shutdownAnswerSchema,
+  type ShutdownCall,
 } from '../../model/index.ts';
 import { RpcClient, TLS_REQUIRED, type RpcClientState, type RpcOutcome } from '../../rpc/index.ts';
 import {
@@ -214,9 +215,9 @@ export class MetaLink {
   }
 
   /** Tells the leader that the node is shutting down. `take` gets undefined if no leader answers. */
-  announceShutdown(take: (answer: ShutdownAnswer | undefined) => void): void {
+  announceShutdown(savesData: boolean, take: (answer: ShutdownAnswer | undefined) => void): void {
     const { id, bootId } = this.#options.facts;
-    const call: LeaveCall = { id, bootId };
+    const call: ShutdownCall = { id, bootId, savesData };
     const answered = (outcome: RpcOutcome): void => {
       const answer = outcome.ok ? readKnown(shutdownAnswerSchema, outcome.body) : undefined;
       take(answer?.success === true ? answer.data : undefined);

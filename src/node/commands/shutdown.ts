@@ -25,7 +25,9 @@ function shutdown(call: Call, node: NodeParts): void {
   } else {
     call.session.block({ reason: 'shutdown' });
     node.runtime.log.write('info', 'a client sent SHUTDOWN');
-    onShutdown(!words.includes('nosave'));
+    const isSaveWanted = !words.includes('nosave');
+    if (!isSaveWanted && node.warmRestart !== undefined) node.warmRestart.isSaveWanted = false;
+    onShutdown(isSaveWanted);
   }
 }
 

@@ -60,6 +60,8 @@ const LOG_LEVELS = { save: 'info', 'save-failed': 'error', load: 'info', drop: '
 export class WarmRestart {
   /** The saved keys that were loaded and dropped at this start. */
   readonly keys = { loaded: 0, dropped: 0 };
+  /** False after `SHUTDOWN NOSAVE`. */
+  isSaveWanted = true;
   readonly #node: WarmNode;
   readonly #downtimeMsMax: number;
   readonly #rules: WarmRestartRules;

@@ -321,15 +321,12 @@ function caveatOf({ isEmpty, isProven }: Promotion): string {
   return isProven ? '' : ', which may lack writes that replicas acknowledged';
 }
 
-function needsPrimary(fleet: Fleet, { primary, replicas }: Shard): boolean {
+function needsPrimary(fleet: Fleet, shard: Shard): boolean {
+  const { primary, replicas } = shard;
   if (primary === null) return true;
-  const { state, members, shuttingDown } = fleet;
-  if (!fleet.isStopped(primary) || state.isStopping(primary)) return false;
-  // If all nodes are shutting down, a failover gains nothing, and makes the primary's save useless.
-  const isSaved = state.stops.has(primary) && members.get(primary)?.hasLeft === true;
-  const areAllLeaving = (): boolean =>
-    fleet.takers.length === 0 && !replicas.some((node) => fleet.remains(node));
-  return !(isSaved && shuttingDown.size > 0 && areAllLeaving());
+  if (!fleet.isStopped(primary) || fleet.state.isStopping(primary)) return false;
+  // Once its replicas have left too, it waits for the warm restart like any shard without a copy.
+  return !(fleet.isLeftToSave(shard) && replicas.some((node) => fleet.shuttingDown.has(node)));
 }
 
 const isSealed = (shard: Shard, seal: Seal): boolean =>

@@ -52,7 +52,8 @@ export class ShutdownLoop implements ControllerLoop {
       const promotion = { shard: id, from: null, toPrimary: true };
       const to = successorOf(fleet, shard);
       if (to !== undefined) return { ...promotion, reason: 'switch', to };
-      if (!mayCopy || fleet.shuttingDownMs(primary) < COPY_AFTER_MS) return [];
+      if (!mayCopy || fleet.isLeftToSave(shard)) return [];
+      if (fleet.shuttingDownMs(primary) < COPY_AFTER_MS) return [];
       return memory.toNewNode({ ...promotion, reason: 'repair' }) ?? [];
     });
     if (planned.length === 0) return NO_STEP;
@@ -83,7 +84,8 @@ export function shutdownAnswer(fleet: Fleet, node: NodeId): ShutdownAnswer {
       (active.get(shard.id)?.reason ?? 'switch') === 'switch' &&
       successorOf(fleet, shard) !== undefined,
   );
-  const copies = canCopy(fleet) ? held.map((shard) => remainingCopies(fleet, shard)) : [];
+  const unsaved = canCopy(fleet) ? held.filter((shard) => !fleet.isLeftToSave(shard)) : [];
+  const copies = unsaved.map((shard) => remainingCopies(fleet, shard));
   // Any other node may have crashed before this one began to shut down.
   const isHeard = (other: NodeId): boolean =>
     (fleet.heardAgoMs(other) ?? Infinity) < fleet.shuttingDownMs(node);
@@ -108,7 +110,8 @@ function lackReplicas(fleet: Fleet, shards: readonly Shard[]): boolean {
 /** Whether the shard is lost at its primary's exit unless it is copied to another node. */
 export function isEndangered(fleet: Fleet, shard: Shard): boolean {
   const isLeft = shard.primary !== null && fleet.shuttingDown.has(shard.primary);
-  return isLeft && wantsReplicas(fleet) && successorOf(fleet, shard) === undefined;
+  if (!isLeft || !wantsReplicas(fleet) || fleet.isLeftToSave(shard)) return false;
+  return successorOf(fleet, shard) === undefined;
 }
 
 /** After `cluster stop`, no replicas are made until all nodes are back. */

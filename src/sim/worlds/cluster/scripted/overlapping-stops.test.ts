@@ -269,7 +269,7 @@ test.each(sampled([0, 10, 150, 200], 4))('nodes that save copy nothing, %i ms ap
   expect(world.ask('x1', ...KEYS.map((key) => ['GET', key]))).toEqual(KEYS);
 });
 
-test.each(FEW_SEEDS)('nodes that all stop and save keep every write, seed %i', (seed) => {
+test.each(FEW_SEEDS)('nodes that stop and save keep every write, seed %i', (seed) => {
   const draws = new Stream(seed, 'saving stops').sequence(0);
   const latency = { shape: 'uniform', minUs: 100, spreadUs: draws.pick([300, 4000]) } as const;
   const world = new WarmWorld({ seed, network: { latency } });
@@ -281,13 +281,15 @@ test.each(FEW_SEEDS)('nodes that all stop and save keep every write, seed %i', (
     client.send(['SET', `written:${writes++}`, 'v']);
     cluster.run(1);
   };
-  for (const name of NODES) {
+  const names = NODES.slice(0, draws.pick([2, 3]));
+  for (const name of names) {
     cluster.simulation.step(cluster.process(name), 'signal', world.machine(name).stop);
     for (let left = draws.pick([0, 0, 1, 5, 30, 120]); left > 0; left--) write();
   }
-  while (!NODES.every((name) => world.isDown(name)) && writes < 10_000) write();
+  while (!names.every((name) => world.isDown(name)) && writes < 10_000) write();
   const acked = client.replies.flatMap((reply, at) => (reply === 'OK' ? `written:${at}` : []));
-  for (const name of NODES) world.start(name);
+  expect(copied(cluster)).toEqual([]);
+  for (const name of names) world.start(name);
   const values = world.ask('x1', ...[...KEYS, ...acked].map((key) => ['GET', key]));
   expect(values).toEqual([...KEYS, ...acked.map(() => 'v')]);
 });
