@@ -76,10 +76,18 @@ class Side implements AsyncDisposable {
   async heard(): Promise<string[]> {
     for (const [at, client] of this.#clients.entries()) {
       const messages = [...(await client.askSeveral([])), ...client.pushes.splice(0)];
-      for (const message of messages) this.#heard.add(`${at} ${String(message)}`);
+      for (const message of messages) this.#heard.add(`${at} ${this.#ofOwnKey(String(message))}`);
     }
     // Invalidating everything is always allowed.
     return [...this.#heard].filter((text) => text.includes(this.#key)).toSorted();
+  }
+
+  /** A broadcast lists several keys, and the previous run's invalidation may still be in flight. */
+  #ofOwnKey(message: string): string {
+    return message.replace(/(?<=invalidate\r\n)\*\d+\r\n(?:\$\d+\r\nkey:\d+:\r\n)+$/, (list) => {
+      const own = list.match(/\$\d+\r\n.+\r\n/g)?.filter((key) => key.includes(this.#key)) ?? [];
+      return `*${own.length}\r\n${own.join('')}`;
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
