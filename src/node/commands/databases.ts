@@ -79,6 +79,7 @@ function swapdb(call: Call, node: NodeParts): void {
   call.ok();
   if (one === other) return;
   node.databases.swap(one, other);
+  node.atomic.hasSwapped = true;
   for (const session of node.sessions.values()) {
     const { database, domain } = session;
     if (domains.includes(domain)) session.select(database, domain === one ? other : one);

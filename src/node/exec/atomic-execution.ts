@@ -69,6 +69,8 @@ export class AtomicExecution {
   isCutShort = false;
   /** Whether it has run a subcommand of `SCRIPT` or `FUNCTION`. */
   hasUsedCode = false;
+  /** Whether it has run `SWAPDB`. */
+  hasSwapped = false;
   /** Called last, while the namespace is still locked. */
   afterwards: (() => void) | undefined;
   readonly messages = new HeldMessages();
@@ -152,7 +154,7 @@ export class AtomicExecution {
     this.isRunning = true;
     this.mayWrite = mayWrite;
     this.hasParts = hasParts;
-    this.isCutShort = this.hasUsedCode = false;
+    this.isCutShort = this.hasUsedCode = this.hasSwapped = false;
     this.messages.areCounted = this.messages.hasSubscribed = false;
     this.claim.headroomFailures = 0;
     this.#node.cluster?.replication.writer.beginAtomic();

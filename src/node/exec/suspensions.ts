@@ -6,7 +6,7 @@
  *
  * - **Requests** that use the namespace's keys are blocked, and resume in order. Clients blocked on
  *   its keys are served at the end, also under the lock if they are many. None times out before that.
- * - **`INFO`** is answered, with the key counts from before it: see `added-keys.ts`.
+ * - **`INFO`** is answered, with the key counts from before it: see `added-keys.ts`. It waits after a `SWAPDB`.
  * - **Expiry and eviction** skip its domains (`Domain.isLocked`), and catch up at the end: see
  *   `late-expiry.ts`. A write that would evict from them borrows from the headroom instead, and the lock
  *   is held until that is repaid. One that cannot may wait: see `locked-memory.ts`.
@@ -312,6 +312,7 @@ export class Suspensions {
   /** Whether a command without keys would see or change what a suspended request of its tenant uses. */
   #wouldDisturb(session: Session, { fullName, isOfScripting, isWork }: Command): boolean {
     if (KEYLESS_WAITERS.has(fullName)) return this.locks(session);
+    if (fullName === 'info') return this.#workOf(session).some(({ atomic }) => atomic.hasSwapped);
     // A stopping proxy repeats it until it takes effect, and sends it for all tenants on one connection.
     if (fullName === 'client|unblock')
       return session.origin.kind !== 'proxy' && this.locks(session);

@@ -32,3 +32,20 @@ test('SWAPDB applies to blocked, tracking and subscribed clients', async () => {
     /invalidate\r\n_[^]*@0__:lpop[^]*@1__:move_from/,
   );
 });
+
+test('INFO does not show the databases in the middle of a transaction that swaps them', async () => {
+  await using running = await startCacheNode();
+  await using client = await WireClient.to(running.port);
+  await using observer = await WireClient.to(running.port);
+  await client.ask('SET', 'k', 'v');
+  const swap = ['SWAPDB', '0', '1'];
+  const spin = ['EVAL', 'for _ = 1, 2e7 do end', '0'];
+  const state = { hasEnded: false };
+  const ended = client
+    .exchange([['MULTI'], swap, spin, swap, ['EXEC']])
+    .finally(() => (state.hasEnded = true));
+  const seen = new Set<string | undefined>();
+  while (!state.hasEnded) seen.add(/db\d/.exec(String(await observer.ask('INFO')))?.[0]);
+  expect(String((await ended).at(-1))).toBe('*3\r\n+OK\r\n$-1\r\n+OK\r\n');
+  expect([...seen]).toEqual(['db0']);
+});
