@@ -80,7 +80,7 @@ describe('the checker detects that', () => {
   });
 });
 
-test('acknowledged entries may be missing after a snapshot only if it has another history', () => {
+test('acknowledged entries may be missing only after a snapshot or lost entry of another history', () => {
   const configuration = configurationOf('a');
   const hardState = { term: asTerm(2), vote: undefined };
   const durable = new Durable();
@@ -99,5 +99,10 @@ test('acknowledged entries may be missing after a snapshot only if it has anothe
     };
     return durable.missingIn({ hardState, snapshot, entries: [], lostThrough: undefined });
   };
+  const missingAfterLoss = (term: number) => {
+    const lostThrough = { index: asIndex(2), term: asTerm(term) };
+    return durable.missingIn({ hardState, snapshot: undefined, entries: [], lostThrough });
+  };
   expect([1, 2].map(missingAfter)).toEqual(['entry 3 of term 1', undefined]);
+  expect([1, 2].map(missingAfterLoss)).toEqual(['entry 3 of term 1', undefined]);
 });

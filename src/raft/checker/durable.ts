@@ -42,8 +42,8 @@ export class Durable {
 
   /**
    * Describes the acknowledged data that `contents` lacks; undefined if none. Unacknowledged writes
-   * may also be present, and may have replaced entries. So may a snapshot with a different history,
-   * which invalidates all the old entries.
+   * may also be present or recorded as lost, and may have replaced entries. So may a snapshot with a
+   * different history, which invalidates all the old entries.
    */
   missingIn({ hardState, snapshot, entries, lostThrough }: LogContents): string | undefined {
     const { term, vote } = this.hardState;
@@ -53,6 +53,8 @@ export class Durable {
     }
     const replaced = snapshot && this.#terms[snapshot.index - this.base - 1];
     if (replaced !== undefined && replaced !== snapshot?.term) return undefined;
+    const overwritten = lostThrough && this.#terms[lostThrough.index - this.base - 1];
+    if (overwritten !== undefined && overwritten < (lostThrough?.term ?? 0)) return undefined;
     const terms = new Map<number, number>();
     for (const entry of entries) terms.set(entry.index, entry.term);
     const covered = Math.max(this.base, snapshot?.index ?? 0, lostThrough?.index ?? 0);
