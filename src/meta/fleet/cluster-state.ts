@@ -150,6 +150,11 @@ export class ClusterState {
     return order !== undefined && order.bootId === this.nodes.get(node)?.bootId;
   }
 
+  /** Whether the node is leaving permanently. */
+  isDeparting(node: NodeId): boolean {
+    return this.revisionOf(METADATA_KEYS.departure(node)) > 0;
+  }
+
   /** Whether any node has yet to come back from `cluster stop`. */
   get isResuming(): boolean {
     return [...this.stops.keys()].some((node) => this.isStopping(node));

@@ -156,6 +156,7 @@ export class Fleet {
    */
   isLeftToSave({ primary, replicas }: Shard): boolean {
     if (primary === null || this.#heard.shutdownOf(primary)?.savesData !== true) return false;
+    if (this.state.isDeparting(primary)) return false;
     if (!this.isLive(primary) && !this.#heard.hasLeft(primary)) return false;
     const overlaps = (node: NodeId): boolean =>
       this.shuttingDown.has(node) ||

@@ -10,7 +10,7 @@
  * because sealed replicas reject the old one.
  *
  * A new process may offer the shards that the last one saved. Those that no live replica can take
- * over continue with that data, in a new epoch and without replicas.
+ * over at once continue with that data, in a new epoch and without replicas.
  */
 import {
   asEpoch,
@@ -90,8 +90,9 @@ export function admit(
   // Until it is replaced, the shards of a node that is not fenced do not fail over.
   if (waiting === undefined || !isFenced) {
     const mayHaveIt = (node: NodeId): boolean => !fleet.isDown(node) || fleet.mayHaveSurvived(node);
-    const unreplicated = lost.filter((shard) => !hasCopy(shard, (node) => !fleet.isDown(node)));
-    const resumed = new Set(resumable(state, unreplicated, saved));
+    // A save has every write, which a replica that cannot take over at once may lack.
+    const stranded = lost.filter((shard) => !proofs.canFailOverNow(shard));
+    const resumed = new Set(resumable(state, stranded, saved));
     const awaiting = new Set(lost.filter((it) => !resumed.has(it) && hasCopy(it, mayHaveIt)));
     replace(change, state, record, facts, { awaiting, resumed });
     const emptied = lost.filter((shard) => !resumed.has(shard) && !awaiting.has(shard));

@@ -19,8 +19,9 @@ import type { ClusterState, Fleet } from '../../fleet/index.ts';
 
 /** Whether the node is leaving permanently and holds no more shards. */
 function hasLeft(state: ClusterState, id: NodeId): boolean {
-  const isLeaving = state.revisionOf(METADATA_KEYS.departure(id)) > 0;
-  return isLeaving && state.map.shards.every((shard) => roleOf(shard, id) === undefined);
+  return (
+    state.isDeparting(id) && state.map.shards.every((shard) => roleOf(shard, id) === undefined)
+  );
 }
 
 export class DeathLoop implements ControllerLoop {

@@ -109,8 +109,7 @@ export class StopLoop implements ControllerLoop {
 
 /** A node has crashed only if this leader heard from it, and then got no notice of its shutdown. */
 function mayReturnWithData(state: ClusterState, { record, hasLeft, heardAgoMs }: Member): boolean {
-  const isLeavingForGood = state.revisionOf(METADATA_KEYS.departure(record.id)) > 0;
-  return !isLeavingForGood && (hasLeft || heardAgoMs === undefined);
+  return !state.isDeparting(record.id) && (hasLeft || heardAgoMs === undefined);
 }
 
 function write(change: Change, id: NodeId, order: StopOrder | undefined): void {
@@ -141,6 +140,9 @@ export function recordOutcome(
     return;
   }
   const change = new Change(host.state, Math.floor(host.runtime.clock.wallUs() / 1000));
+  // After `cluster stop`, it may try again.
+  if (outcome === 'save-failed' && host.state.stops.has(id) && !host.state.isStopping(id))
+    write(change, id, undefined);
   change.event({
     operation: `warm-restart.${outcome}`,
     subject: `node ${node.name}`,
