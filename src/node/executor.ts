@@ -174,8 +174,13 @@ export class Executor {
     }
   }
 
+  /** Runs the rest of a blocking command that was woken, and has its own output. */
+  finishWoken(call: Call, rest: Work): void {
+    this.#finish(call, rest, 0, undefined, call.out);
+  }
+
   /** Runs the rest of a request atomically, and suspends it if it outlasts its slice. */
-  #finish(call: Call, work: Rest, replyStart: number, span: Span | undefined): void {
+  #finish(call: Call, work: Rest, replyStart: number, span?: Span, out = this.#node.out): void {
     const node = this.#node;
     const { atomic } = node;
     if (work === undefined && atomic.endsAtOnce) {
@@ -193,7 +198,7 @@ export class Executor {
     }
     const rest: Work = runRequest(node, call, work, replyStart);
     if (rest.next().done !== true)
-      node.suspensions.add(call, span?.follow(call, rest) ?? rest, replyStart);
+      node.suspensions.add(call, span?.follow(call, rest) ?? rest, out, replyStart);
   }
 
   /** @param due the handler, or the work that it has returned */

@@ -91,12 +91,33 @@ test.skipIf(redisServerIsMissing())('blocked clients are served as in Redis', as
   );
 });
 
+/** It outlasts a slice. */
+const SPIN = ['EVAL', 'for _ = 1, 1e6 do end', '0'];
+
+const requestsOf = (requests: string): string[][] =>
+  requests.split(', ').map((it) => it.split(' '));
+
+test.skipIf(redisServerIsMissing()).each([
+  ['BLPOP a 0, BLPOP a b 0', 'RPUSH b 1, LPOP b, RPUSH a 2'],
+  ['BLPOP b 0, BLPOP a 0, BLPOP a b 0', 'RPUSH b 1, RPUSH a 2'],
+  ['BRPOPLPUSH a c 0, BRPOPLPUSH b c 0', 'RPUSH a 1, SPIN, RPUSH b 2'],
+])('%s are served as in Redis after %s', async (blocking, parts) => {
+  await using pair = await Pair.start();
+  const queued = requestsOf(parts).map((it) => (it[0] === 'SPIN' ? SPIN : it));
+  const given = [
+    ...requestsOf(blocking).map((request, waiter) => ({ waiter, request })),
+    { requests: [['MULTI'], ...queued, ['EXEC'], ['LRANGE', 'c', '0', '-1']] },
+  ];
+  expect(await repliesOf(pair.node.port, given)).toEqual(await repliesOf(pair.redis.port, given));
+});
+
 type Step = { waiter: number; request: string[] } | { requests: string[][] };
 
 /** The replies in each step, and which client received them. */
 async function repliesOf(port: number, given: readonly Step[]): Promise<string[][]> {
   await using clients = new AsyncDisposableStack();
   const actor = clients.use(await WireClient.to(port));
+  const bystander = clients.use(await WireClient.to(port));
   const waiters: WireClient[] = [];
   while (waiters.length < WAITERS) waiters.push(clients.use(await WireClient.to(port)));
   await actor.ask('FLUSHALL');
@@ -107,7 +128,11 @@ async function repliesOf(port: number, given: readonly Step[]): Promise<string[]
     const now: string[] = [];
     replies.push(now);
     if ('requests' in step) {
-      now.push(...(await actor.exchange(step.requests)).map(String));
+      const state = { hasEnded: false };
+      const ended = actor.exchange(step.requests).finally(() => (state.hasEnded = true));
+      // A node looks for ready keys after each request, also between the slices of another.
+      while (!state.hasEnded && step.requests.includes(SPIN)) await bystander.ask('PING');
+      now.push(...(await ended).map(String));
     } else if (!isWaiting.has(step.waiter)) {
       const { waiter } = step;
       const served = waiters[waiter].ask(...step.request).then((reply) => {

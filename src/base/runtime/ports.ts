@@ -540,7 +540,10 @@ export class OutputBuffer {
     this.#replace(next);
   }
 
-  /** Swaps the contents of two buffers without copying. A borrowing one must have outgrown its own array. */
+  /**
+   * Swaps the contents of two buffers without copying. A borrowing one must have outgrown its own array,
+   * or be swapped back before its next use.
+   */
   exchange(other: OutputBuffer): void {
     const { bytes, words, length } = this;
     const capacity = this.#capacity;

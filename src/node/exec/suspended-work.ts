@@ -39,7 +39,9 @@ export class SuspendedWork {
   /** By database, until its last slice. */
   readonly addedKeys = new Map<Domain, KeyCounts>();
   readonly #node: WorkHost;
-  /** Between slices, the node's output as the work left it. Offsets into it stay valid. */
+  /** The output to which the work writes. */
+  readonly #target: OutputBuffer;
+  /** Between slices, that output as the work left it. Offsets into it stay valid. */
   readonly #out = new OutputBuffer(OUTPUT_BYTES);
   /** A proxy may name keys of several slots in one command. */
   readonly #hasOneSlot: boolean;
@@ -48,10 +50,10 @@ export class SuspendedWork {
   /** The net size of what its slices have removed. */
   #freedBytes = 0;
 
-  /** @param replyStart where its reply begins in the node's output */
-  constructor(node: WorkHost, call: Call, work: Work, replyStart: number) {
+  /** @param replyStart where its reply begins in `out` */
+  constructor(node: WorkHost, call: Call, work: Work, out: OutputBuffer, replyStart: number) {
     const { session, command } = call;
-    const { context: atomic, out } = node;
+    const { context: atomic } = node;
     const { slot } = atomic;
     invariant(command !== undefined, 'suspended work has no command');
     this.session = session;
@@ -64,6 +66,7 @@ export class SuspendedWork {
     this.#hasOneSlot =
       !session.origin.routesItself || command.hasOneKey || atomic.hasParts || call.domain.slot >= 0;
     this.#node = node;
+    this.#target = out;
     this.domain = call.domain;
     const { account } = call.domain;
     this.#quotas = quotasOf([account, account.top]);
@@ -119,7 +122,7 @@ export class SuspendedWork {
       const leaveClient = enterClient(session, client);
       const restoreQuotas = raiseQuotas(this.#quotas);
       node.context = atomic;
-      node.out.exchange(this.#out);
+      this.#target.exchange(this.#out);
       atomic.resume();
       node.engine.allocator.withhold(this.domain, 0);
       const bytesBefore = this.domain.account.ownBytes;
@@ -129,7 +132,7 @@ export class SuspendedWork {
       else this.#pause(bytesBefore);
       if (isDone && this.command.isExec && node.monitors.isUsed)
         node.monitors.executed(call, this.command);
-      node.out.exchange(this.#out);
+      this.#target.exchange(this.#out);
       node.context = outside;
       restoreQuotas();
       leaveClient();

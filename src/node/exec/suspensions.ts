@@ -34,6 +34,7 @@
  */
 import type { ShardId } from '../../model/index.ts';
 import type { Domain } from '../../engine/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
 import { NO_KEYS, type KeyCounts } from './added-keys.ts';
@@ -128,8 +129,8 @@ export class Suspensions {
   }
 
   /** Takes over the node's running request, which has just paused for the first time. */
-  add(call: Call, rest: Work, replyStart: number): void {
-    const work = new SuspendedWork(this.#node, call, rest, replyStart);
+  add(call: Call, rest: Work, out: OutputBuffer, replyStart: number): void {
+    const work = new SuspendedWork(this.#node, call, rest, out, replyStart);
     this.hold(work.session, this.#thenRepay(work), work);
   }
 

@@ -4,7 +4,7 @@
  * Right after a command changes such a key, its clients are served, oldest first, before any other
  * command can take the element. Their commands run then, and their replies are sent at the end of
  * the turn. A client that gets nothing keeps its place. Very many clients are served in slices, and
- * their namespace is locked meanwhile.
+ * their namespace is locked meanwhile. A command that takes long continues like any other.
  *
  * A timeout that falls within a lock takes effect once that has ended and the ready keys are served,
  * as in Redis. Otherwise a loop of `XREAD BLOCK … $` would miss the entries that the lock's holder adds.
@@ -58,12 +58,12 @@ export interface Wanted {
   /** The arguments that are keys: `[first, end)`. */
   readonly first: number;
   readonly end: number;
-  /** The type that it consumes. Once one client finds nothing, others of that type are skipped. */
+  /** The type that it consumes. A key that does not have it does not wake the client. */
   readonly from?: Collection;
   /** 0: no timeout. */
   readonly timeoutMs: number;
-  /** Tries to complete the command and reply; false if it must keep waiting and wrote nothing. */
-  readonly take: (call: Call, marks: Marks) => boolean;
+  /** Tries to complete the command and reply, or returns the rest; false if it must keep waiting. */
+  readonly take: (call: Call, marks: Marks) => boolean | Work;
   /** Writes the timeout reply. */
   readonly giveUp: (out: OutputBuffer) => void;
   /** Whether the deletion of a key also wakes it. */
@@ -88,9 +88,9 @@ interface Waiting extends Wanted {
 
 export interface WaitingClientsHost extends LongStallHost {
   readonly runtime: Pick<Runtime, 'clock'>;
-  readonly engine: Pick<Engine, 'arena' | 'collections' | 'hash'>;
+  readonly engine: Pick<Engine, 'arena' | 'collections' | 'find' | 'hash'>;
   readonly atomic: AtomicExecution;
-  readonly executor: { callOf(session: Session): Call };
+  readonly executor: { callOf(session: Session): Call; finishWoken(call: Call, rest: Work): void };
   readonly nowMs: number;
   beginBatch(): void;
   readonly admission: {
@@ -329,8 +329,11 @@ export class WaitingClients {
       return true;
     } finally {
       this.isServing = false;
-      restoreRequest(call, request);
-      Object.assign(call, { session, domain, failed });
+      // Otherwise it belongs to a suspended command now.
+      if (this.#node.atomic.call === call) {
+        restoreRequest(call, request);
+        Object.assign(call, { session, domain, failed });
+      }
     }
   }
 
@@ -344,24 +347,36 @@ export class WaitingClients {
   }
 
   *#serveKey(name: string): Work {
-    const emptied = new Set<Collection['type']>();
+    /** The type of the key's collection, once it is looked up; null if it has none. */
+    let type: Collection['type'] | null | undefined;
     for (const waiting of this.#queueOf(name)) {
       const { from, awaited, session } = waiting;
       if (from === undefined && waiting.changes > ITEMS_AT_ONCE) {
         this.#retry(waiting);
         continue;
       }
-      const isInAllQueues = waiting.changes <= JOINS_MAX;
       waiting.changes = 0;
-      if (from !== undefined && emptied.has(from.type) && isInAllQueues) continue;
-      if (!this.#serveOne(this.#node.executor.callOf(session), waiting)) {
-        if (from !== undefined) emptied.add(from.type);
-        if (awaited !== undefined) this.#leaveQueues(waiting);
+      // It must not take from another of its keys, ahead of the clients that wait there.
+      if (from !== undefined && awaited === undefined) {
+        if (type === undefined) type = this.#typeAt(waiting.domain, name);
+        if (type !== from.type) continue;
       }
+      type = undefined;
+      const { atomic, executor } = this.#node;
+      const isServed = this.#serveOne(executor.callOf(session), waiting);
+      if (this.#node.atomic !== atomic) return void this.#locked.add(name);
+      if (!isServed && awaited !== undefined) this.#leaveQueues(waiting);
       if ((this.#stepBytes += STEP_BYTES / ATTEMPTS_A_STEP) < STEP_BYTES) continue;
       this.#stepBytes = 0;
       yield;
     }
+  }
+
+  #typeAt(domain: Domain, name: string): Collection['type'] | null {
+    const { engine } = this.#node;
+    const key = Buffer.from(name.slice(name.indexOf(':') + 1), 'latin1');
+    const ref = engine.find(domain, key, 0, key.length);
+    return ref !== 0 && engine.arena.isCollection(ref) ? engine.collections.typeOf(ref) : null;
   }
 
   /** A stream reader takes from all its changed keys, so very many need the steps of a new request. */
@@ -372,8 +387,10 @@ export class WaitingClients {
 
   /** Call when a namespace is no longer locked, before `serve`. */
   unlocked(): void {
-    for (const name of this.#locked) this.#ready.add(name);
+    const inOrder = [...this.#locked, ...this.#ready];
     this.#locked.clear();
+    this.#ready.clear();
+    for (const name of inOrder) this.#ready.add(name);
     this.hasReady = this.#ready.size > 0;
   }
 
@@ -425,7 +442,7 @@ export class WaitingClients {
   /** @returns false if there was nothing for the client */
   #serveOne(call: Call, waiting: Waiting): boolean {
     const { session, request, command } = waiting;
-    const { admission, turn, atomic } = this.#node;
+    const { admission, turn, atomic, executor } = this.#node;
     const reply = OutputBuffer.borrowing(64);
     call.session = session;
     call.domain = waiting.domain;
@@ -438,11 +455,15 @@ export class WaitingClients {
     call.failed = false;
     if (admission.admit(call, command, WAYS.woken)) {
       atomic.claim.command = call;
-      const hasReply = isTaken(call, waiting);
+      const taken = takeFor(call, waiting);
+      if (typeof taken !== 'boolean') executor.finishWoken(call, taken);
+      if (this.#node.atomic !== atomic) return true;
       if (atomic.isRunning) atOnce(andThen(atomic.end(call)));
       atomic.memory.commandEnded(false);
-      if (!hasReply) return false;
+      if (taken === false) return false;
       admission.complete(call, command, 0);
+      // Its reply is built from a snapshot.
+      if (session.blocked?.reason === 'steps') return true;
     } else if (!call.failed) {
       // Admission has blocked it for another reason.
       return true;
@@ -457,12 +478,12 @@ export class WaitingClients {
   }
 }
 
-/** Whether the client has a reply: its result, or `WRONGTYPE`. */
-function isTaken(call: Call, { take, awaited }: Waiting): boolean {
+/** False unless the client gets a reply: its result, or `WRONGTYPE`. */
+function takeFor(call: Call, { take, awaited }: Waiting): boolean | Work {
   try {
-    if (take(call, awaited?.marks)) return true;
-    awaited?.marks.fill(0);
-    return false;
+    const taken = take(call, awaited?.marks);
+    if (taken === false) awaited?.marks.fill(0);
+    return taken;
   } catch (error) {
     if (!(error instanceof WrongTypeError)) throw error;
     call.out.length = 0;

@@ -7,7 +7,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { nextMarked, type Marks } from '../../notifications/index.ts';
 import { TYPE, type CollectionType } from '../../../engine/index.ts';
-import { atOnce, type Rest } from '../../exec/work.ts';
+import type { Rest, Work } from '../../exec/work.ts';
 import { editExisting, isOfType, withFirstKey } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
 import { endIn, MOVE_KEYS, moveElement } from './list-moves.ts';
@@ -53,28 +53,16 @@ function takeOrWait(call: Call, node: NodeParts, blocking: Blocking): Rest {
     if (!mayBlock) return writeNullArray(call.out, version);
     return node.waiting.wait(call, {
       ...{ first, end, timeoutMs, from: engine.collections.of(type) },
-      take: (its, marks) => takeWoken(its, node, blocking, marks),
+      take: (its, marks) => takeWoken(its, blocking, marks),
       giveUp: (out) => writeNullArray(out, version),
     });
   });
 }
 
 /** For a client that is already blocked, keys of another type are skipped instead of causing an error. */
-function takeWoken(
-  call: Call,
-  node: NodeParts,
-  { first, end, type, pop }: Blocking,
-  marks: Marks,
-): boolean {
+function takeWoken(call: Call, { first, end, type, pop }: Blocking, marks: Marks): boolean | Work {
   for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
-    if (!isOfType(call, key, call.engine.collections.of(type))) continue;
-    const rest = pop(call, key);
-    if (rest !== undefined) {
-      node.atomic.join();
-      atOnce(rest);
-      call.eventsSent = undefined;
-    }
-    return true;
+    if (isOfType(call, key, call.engine.collections.of(type))) return pop(call, key) ?? true;
   }
   return false;
 }

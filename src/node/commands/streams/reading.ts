@@ -123,8 +123,7 @@ function* readAfter(
   if (!fitsReply(call, node, repeatedBytes)) return true;
   const isMuch =
     bytes > BYTES_AT_ONCE || found.reduce((sum, { count: taken }) => sum + taken, 0) > STEP_ITEMS;
-  if (isMuch && !node.atomic.isRunning && !node.waiting.isServing)
-    yield* andThen(replyFromSnapshot(call, node, found));
+  if (isMuch && !node.atomic.isRunning) yield* andThen(replyFromSnapshot(call, node, found));
   else yield* replyWith(call, node, found);
   return true;
 }
