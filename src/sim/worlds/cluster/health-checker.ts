@@ -50,6 +50,7 @@ export interface CheckedCluster {
   readonly nodes: ReadonlyMap<SimProcess, CheckedNode>;
   leader(): SimProcess | undefined;
   leadingPeer(): MetaPeer | undefined;
+  isDeposed(leader: SimProcess): boolean;
   processOf(node: NodeId): SimProcess | undefined;
 }
 
@@ -189,7 +190,10 @@ export class HealthChecker {
     this.check();
     this.#simulation.schedule(POLL_US, 'health', () => this.#poll());
     const peer = this.#cluster.leadingPeer();
-    if (peer === undefined || this.#cluster.leader()?.status !== 'running') return;
+    const leader = this.#cluster.leader();
+    // Only such a leader can answer `status`.
+    if (peer === undefined || leader?.status !== 'running' || this.#cluster.isDeposed(leader))
+      return;
     this.#shards = peer.state.map.shards;
     const { nowUs } = this.#simulation.queue;
     for (const [key, { lastUs }] of this.#streaks) {

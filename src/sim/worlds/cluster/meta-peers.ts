@@ -32,6 +32,8 @@ export class MetaPeers {
   readonly #running = new Map<SimProcess, Running>();
   #lastLeader: MetaPeer | undefined;
   #leaders = 0;
+  /** The latest term that has had a leader. */
+  #ledTerm = 0;
 
   constructor(host: Host) {
     this.#host = host;
@@ -50,6 +52,11 @@ export class MetaPeers {
     const leader = this.leader();
     const peer = leader === undefined ? undefined : this.#running.get(leader)?.peer;
     return peer?.isLeading === true ? peer : undefined;
+  }
+
+  /** Whether it has a successor, which may have ended since. It can then confirm no read. */
+  isDeposed(leader: SimProcess): boolean {
+    return (this.#running.get(leader)?.core?.term ?? 0) < this.#ledTerm;
   }
 
   describe(process: SimProcess): string | undefined {
@@ -117,6 +124,7 @@ export class MetaPeers {
     for (const event of events) {
       if (event.kind !== 'role') continue;
       simulation.note(process, `${event.role} of term ${event.term}`);
+      if (event.role === 'leader') this.#ledTerm = Math.max(this.#ledTerm, event.term);
       if (event.role !== 'follower') simulation.signal(event.role, process);
     }
   }

@@ -220,6 +220,10 @@ export class ClusterSubject implements Subject {
     return this.#peers.leader();
   }
 
+  isDeposed(leader: SimProcess): boolean {
+    return this.#peers.isDeposed(leader);
+  }
+
   processOf(node: NodeId): SimProcess | undefined {
     return this.#byId.get(node);
   }
