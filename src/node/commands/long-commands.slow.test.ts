@@ -258,3 +258,24 @@ test.each([
   }, 20_000);
   expect(world.received.join('')).toMatch(reply);
 });
+
+test.each(['RPUSH k', 'ZADD k', 'SADD k'])(
+  'after %s, an unsorted page of SORT reads only itself',
+  (add) => {
+    const world = new MeteredWorld();
+    world.reply(...inBatches(add, (at) => times(add === 'ZADD k' ? 2 : 1, `${at}`)));
+    const sort = (...options: string[]): string[] =>
+      world
+        .reply(['SORT', 'k', 'BY', 'nosort', ...options])
+        .split('\r\n')
+        .filter((line) => /^\d/.test(line));
+    for (const order of ['ASC', 'DESC']) {
+      const all = sort(order);
+      expect(all).toHaveLength(MANY);
+      for (const offset of [0, 1, 777, MANY / 2, MANY - 3, MANY]) {
+        expect(sort(order, 'LIMIT', `${offset}`, '10')).toEqual(all.slice(offset, offset + 10));
+        expect(world.accessesMax).toBeLessThan(30);
+      }
+    }
+  },
+);

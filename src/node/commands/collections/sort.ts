@@ -270,10 +270,12 @@ function* collect(
     : ascending;
   const first = new FirstMembers(space, order, keptOf(sorting), isUnsorted ? 0 : count);
   const pace = new Pace();
+  const wanted = isReversed ? [count - end, count - from] : [from, end];
+  const [firstRank, endRank] = isUnsorted ? wanted : [0, count];
   collection.begin();
-  for (let rank = 0; collection.next(); rank++) {
-    const place = isReversed ? count - 1 - rank : rank;
-    if (isUnsorted && place >= from && place < end) first.members.add(collection, rank);
+  if (firstRank > 0) collection.seek(firstRank - 1);
+  for (let rank = firstRank; rank < endRank && collection.next(); rank++) {
+    if (isUnsorted) first.members.add(collection, rank);
     const bytes = isUnsorted ? collection.nameLength : weigh(sorting, collection, first);
     if (Number.isNaN(bytes)) return undefined;
     if (first.needsTrim) yield* first.trim();
