@@ -57,8 +57,7 @@ export class TimeBudget {
   begin(nowUs = this.#node.runtime.clock.monotonicUs()): void {
     this.#limits = this.#node.scriptLimits;
     this.#exceeded = undefined;
-    if (nowUs - this.#readAtUs > READ_AGAIN_US) this.#read(nowUs);
-    this.#startUsedUs = this.#usedUs + (nowUs - this.#readAtUs);
+    this.restartTime(nowUs);
     this.#changesAtStart = this.#node.changes;
     this.#frozenSteps = this.#exemptions = 0;
     this.#sliceStartUs = this.checkedAtUs = nowUs;
@@ -104,9 +103,9 @@ export class TimeBudget {
   }
 
   /** The time so far does not count toward its limits. */
-  restartTime(): void {
-    this.#read(this.#node.runtime.clock.monotonicUs());
-    this.#startUsedUs = this.#usedUs;
+  restartTime(nowUs = this.#node.runtime.clock.monotonicUs()): void {
+    if (nowUs - this.#readAtUs > READ_AGAIN_US) this.#read(nowUs);
+    this.#startUsedUs = this.#usedUs + (nowUs - this.#readAtUs);
   }
 
   /** The number of its changes and other effects. */

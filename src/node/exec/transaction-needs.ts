@@ -61,10 +61,7 @@ export function* reserveForTransaction(
   transaction: Transaction,
 ): Work<boolean> {
   const { engine, domain } = call;
-  function* settle({ bytes, certainBytes }: Reservation): Work<boolean> {
-    yield* node.suspensions.memory.awaitRoom(call, bytes);
-    return yield* reserve(call, node, bytes, Math.min(bytes, certainBytes));
-  }
+  const settle = (needs: Reservation): Work<boolean> => awaitAndReserve(call, node, needs);
   const bound = yield* argumentNeedsOf(call, transaction);
   if (bound !== undefined) {
     node.atomic.claim.unheldBytes = bound.bytes - bound.certainBytes;
@@ -85,6 +82,17 @@ export function* reserveForTransaction(
   return yield* settle(yield* needsOf(call, node, transaction, 'batched'));
 }
 
+function* awaitAndReserve(call: Call, node: NeedsHost, needs: Reservation): Work<boolean> {
+  const { bytes, certainBytes } = needs;
+  yield* node.suspensions.memory.awaitRoom(call, bytes);
+  return yield* reserve(call, node, bytes, Math.min(bytes, certainBytes));
+}
+
+function* yieldThen(resume: () => void): Work {
+  yield;
+  resume();
+}
+
 function* needsOf(
   call: Call,
   node: NeedsHost,
@@ -93,10 +101,7 @@ function* needsOf(
 ): Work<Needs> {
   const measures = method !== 'bounded';
   const reload = (): void => void call.load(transaction);
-  function* pause(): Work {
-    yield;
-    reload();
-  }
+  const pause = (): Work => yieldThen(reload);
   const walkPause = measures ? pause : undefined;
   const sizes = new KeySizes();
   const databases = new QueuedDatabases(call, node);
