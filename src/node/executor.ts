@@ -86,7 +86,7 @@ export class Executor {
     if (session.replyMode !== 'on' && !session.isBlocked) session.muteReply(lengthBefore);
     if (node.atomic !== atomic) return; // It was suspended.
     if (node.tracking.isUsed) node.tracking.commandDone(session);
-    if (node.waiting.hasReady) node.waiting.serve(call);
+    if (node.waiting.hasReady) node.waiting.serve();
   }
 
   /** Executes a request of a transaction or script. Returns its rest if the slice is over. */

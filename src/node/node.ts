@@ -451,11 +451,6 @@ export class CacheNode implements NodeParts {
   }
 
   /** Serves the blocked clients whose keys have changed outside a request. */
-  serveWaiting(): void {
-    const [session] = this.sessions.values();
-    if (this.sessions.size > 0) this.waiting.serve(this.executor.callOf(session));
-  }
-
   /** Returns how many milliseconds the next round may be put off on an idle node. */
   #eachRound(rounds: number): number {
     this.stats.sample(this.runtime.clock.monotonicUs(), this.sessions.size, this.engine.usedBytes);
@@ -468,7 +463,7 @@ export class CacheNode implements NodeParts {
     this.fills.leases.sweep(this.fills.nowMs);
     if (this.waiting.isUsed) this.waiting.tick();
     // An expiry or eviction can unblock a client too.
-    if (this.waiting.hasReady) this.serveWaiting();
+    if (this.waiting.hasReady) this.waiting.serve();
     this.hotKeys.tick(rounds);
     this.cluster?.tick();
     if (isAnyClientDue || this.pause.isOn) return 0;

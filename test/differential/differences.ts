@@ -224,6 +224,19 @@ export const DIFFERENCES: readonly MeantDifference[] = [
       request.includes('-9223372036854775808') && ours.startsWith('-ERR value is out of range'),
   },
   {
+    commands: ['xsetid'],
+    redis: 'An id below the last entry and the highest deleted id is refused for the former.',
+    ours: 'It is refused for the latter.',
+    reason: 'As in Redis 8.8.',
+    example: [
+      ['XADD', 'renumbered', '3-0', 'field', 'value'],
+      ['XSETID', 'renumbered', '6', 'MAXDELETEDID', '6'],
+      ['XSETID', 'renumbered', '1'],
+    ],
+    covers: (redis, ours) =>
+      redis.endsWith('top item\r\n') && ours.endsWith('current max_deleted_entry_id\r\n'),
+  },
+  {
     commands: ['zrank', 'zrevrank'],
     redis: '`WITHSCORE` is unknown.',
     ours: '`WITHSCORE` adds the score to the rank.',

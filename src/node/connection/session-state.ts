@@ -43,6 +43,13 @@ export interface OpenTransaction {
   unknownCommand: string | undefined;
 }
 
+/** What a session needs of `notifications/tracking-mode.ts`. */
+interface TrackingOptions {
+  readonly broadcast: boolean;
+  readonly prefixes: readonly string[];
+  caching: boolean | undefined;
+}
+
 export interface StateHost extends OutputHost {
   /** The time of this batch. */
   readonly nowMs: number;
@@ -81,7 +88,7 @@ export abstract class SessionState extends SessionOutput {
   #user: KnownUser | undefined;
   #isFree = true;
   #isTracking = false;
-  #getsInvalidations = false;
+  protected trackingMode: TrackingOptions | undefined;
   #connectedAtMs: number;
   #lastActiveMs: number;
 
@@ -191,7 +198,7 @@ export abstract class SessionState extends SessionOutput {
 
   /** Whether it gets invalidations, in any mode. */
   get getsInvalidations(): boolean {
-    return this.#getsInvalidations;
+    return this.trackingMode !== undefined;
   }
 
   /** For `Auth`, and for a suspended request, which keeps the namespace that it began in. */
@@ -289,11 +296,9 @@ export abstract class SessionState extends SessionOutput {
   }
 
   /** For `Tracking`. Undefined turns it off. */
-  setTracking(
-    mode: { readonly broadcast: boolean; readonly prefixes: readonly string[] } | undefined,
-  ): void {
+  setTracking(mode: TrackingOptions | undefined): void {
+    this.trackingMode = mode;
     this.#isTracking = mode?.broadcast === false;
-    this.#getsInvalidations = mode !== undefined;
     this.labels.countPrefixes(mode?.prefixes ?? []);
   }
 }

@@ -297,12 +297,17 @@ export class Session extends SessionState implements ConnectionHandler {
   /** Replies to the blocked request without running it. Ignored if the reason differs. */
   answer(reason: BlockReason, write: (out: OutputBuffer) => void): void {
     if (this.blocked?.reason !== reason || this.isDestroyed) return;
-    // `CLIENT REPLY SKIP` applied to this request, not to the next.
-    if (this.isBlocked && this.replyMode === 'skip-this') this.passReply();
+    if (this.isBlocked) this.endOneTimeModes();
     this.#block.end();
     this.respond(write);
     if (!this.closed && !this.#isWaiting()) this.#continue();
     this.#endIfDone();
+  }
+
+  /** For a blocked request that is not rerun: `CLIENT REPLY SKIP` and `CLIENT CACHING` were for it alone. */
+  endOneTimeModes(): void {
+    if (this.replyMode === 'skip-this') this.passReply();
+    if (this.trackingMode !== undefined) this.trackingMode.caching = undefined;
   }
 
   override destroy(): void {

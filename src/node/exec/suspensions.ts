@@ -232,7 +232,7 @@ export class Suspensions {
     node.turn.favorPipelines(tenant, work?.tookUs ?? 0);
     node.tracking.flushBroadcasts();
     node.waiting.unlocked();
-    if (keyspace.get(0)?.isLeaving !== true) node.serveWaiting();
+    if (keyspace.get(0)?.isLeaving !== true) node.waiting.serve();
     node.waiting.endOverdue();
     node.cluster?.replication.writer.pump();
     this.handovers.released(keyspace, work);

@@ -48,14 +48,18 @@ interface OwnHost {
     flushBroadcasts(): void;
   };
   readonly monitors: { readonly isUsed: boolean; executed(call: Call, command: Command): void };
-  readonly waiting: { readonly isServing: boolean; unlocked(): void; endOverdue(): void };
+  readonly waiting: {
+    readonly isServing: boolean;
+    unlocked(): void;
+    serve(): void;
+    endOverdue(): void;
+  };
   readonly executor: {
     /** Executes a queued request. Returns its rest if the slice is over. */
     perform(call: Call, request: QueuedRequest): Rest;
     took(command: Command, durationUs: number, request: SlowRequest): void;
   };
   beginBatch(): void;
-  serveWaiting(): void;
   countError(text: string): void;
   /** Releases all state of a disconnected client. */
   forget(session: Session): void;

@@ -284,8 +284,8 @@ export class WaitingClients {
     }
   }
 
-  /** Serves the ready keys after a command. It borrows that command's call, and restores it. */
-  serve(call: Call): void {
+  /** Serves the ready keys after a command. */
+  serve(): void {
     announceStall(this.#node, this.#ready.size);
     // Serving one client may make another key ready.
     for (const name of this.#ready) {
@@ -299,25 +299,22 @@ export class WaitingClients {
       }
       const serving = this.#serveKey(name);
       const mayPause = (): boolean => suspensions.allows(session, undefined);
-      if (!this.#runSlice(call, serving, mayPause))
-        suspensions.hold(session, this.#laterSlices(session, serving));
+      if (!this.#runSlice(serving, mayPause)) suspensions.hold(session, this.#laterSlices(serving));
     }
     this.hasReady = false;
     this.#untilUs = undefined;
   }
 
-  *#laterSlices(session: Session, serving: Work): Work {
+  *#laterSlices(serving: Work): Work {
     for (; ; yield) {
       this.#node.beginBatch();
-      if (this.#runSlice(this.#node.executor.callOf(session), serving, () => true)) return;
+      if (this.#runSlice(serving, () => true)) return;
     }
   }
 
   /** Returns whether the key's clients are all served. */
-  #runSlice(call: Call, serving: Work, mayPause: () => boolean): boolean {
+  #runSlice(serving: Work, mayPause: () => boolean): boolean {
     const { clock } = this.#node.runtime;
-    const { session, domain, failed } = call;
-    const request = saveRequest(call);
     this.isServing = true;
     try {
       while (serving.next().done !== true) {
@@ -329,11 +326,6 @@ export class WaitingClients {
       return true;
     } finally {
       this.isServing = false;
-      // Otherwise it belongs to a suspended command now.
-      if (this.#node.atomic.call === call) {
-        restoreRequest(call, request);
-        Object.assign(call, { session, domain, failed });
-      }
     }
   }
 
@@ -350,7 +342,7 @@ export class WaitingClients {
     /** The type of the key's collection, once it is looked up; null if it has none. */
     let type: Collection['type'] | null | undefined;
     for (const waiting of this.#queueOf(name)) {
-      const { from, awaited, session } = waiting;
+      const { from, awaited } = waiting;
       if (from === undefined && waiting.changes > ITEMS_AT_ONCE) {
         this.#retry(waiting);
         continue;
@@ -362,8 +354,8 @@ export class WaitingClients {
         if (type !== from.type) continue;
       }
       type = undefined;
-      const { atomic, executor } = this.#node;
-      const isServed = this.#serveOne(executor.callOf(session), waiting);
+      const { atomic } = this.#node;
+      const isServed = this.#serveOne(waiting);
       if (this.#node.atomic !== atomic) return void this.#locked.add(name);
       if (!isServed && awaited !== undefined) this.#leaveQueues(waiting);
       if ((this.#stepBytes += STEP_BYTES / ATTEMPTS_A_STEP) < STEP_BYTES) continue;
@@ -439,8 +431,23 @@ export class WaitingClients {
     waiting.changes = 0;
   }
 
-  /** @returns false if there was nothing for the client */
-  #serveOne(call: Call, waiting: Waiting): boolean {
+  /** Borrows the node's call. Returns false if there was nothing for the client. */
+  #serveOne(waiting: Waiting): boolean {
+    const call = this.#node.executor.callOf(waiting.session);
+    const { session, domain, failed } = call;
+    const request = saveRequest(call);
+    try {
+      return this.#attempt(call, waiting);
+    } finally {
+      // Otherwise it belongs to a suspended command now.
+      if (this.#node.atomic.call === call) {
+        restoreRequest(call, request);
+        Object.assign(call, { session, domain, failed });
+      }
+    }
+  }
+
+  #attempt(call: Call, waiting: Waiting): boolean {
     const { session, request, command } = waiting;
     const { admission, turn, atomic, executor } = this.#node;
     const reply = OutputBuffer.borrowing(64);
@@ -457,13 +464,17 @@ export class WaitingClients {
       atomic.claim.command = call;
       const taken = takeFor(call, waiting);
       if (typeof taken !== 'boolean') executor.finishWoken(call, taken);
-      if (this.#node.atomic !== atomic) return true;
-      if (atomic.isRunning) atOnce(andThen(atomic.end(call)));
-      atomic.memory.commandEnded(false);
-      if (taken === false) return false;
-      admission.complete(call, command, 0);
-      // Its reply is built from a snapshot.
-      if (session.blocked?.reason === 'steps') return true;
+      if (this.#node.atomic === atomic) {
+        if (atomic.isRunning) atOnce(andThen(atomic.end(call)));
+        atomic.memory.commandEnded(false);
+        if (taken === false) return false;
+        admission.complete(call, command, 0);
+      }
+      // It is suspended, or its reply is built from a snapshot.
+      if (session.blocked?.reason === 'steps') {
+        session.endOneTimeModes();
+        return true;
+      }
     } else if (!call.failed) {
       // Admission has blocked it for another reason.
       return true;

@@ -1,8 +1,11 @@
 /** A blocking command that is woken, and then takes long, is as atomic as any other and stalls nobody. */
+import assert from 'node:assert/strict';
 import { expect, test, vi } from 'vitest';
 import {
+  evalOf,
   FIRST,
   SECOND,
+  spin,
   withMemory,
   World,
   type Request,
@@ -36,6 +39,8 @@ const POPS: Array<[string, Kind]> = [
     },
   ],
 ];
+const STREAM = NAMES.map((name) => ['XADD', SECOND, `1-${name}`, 'field', name]);
+const READ = ['XREAD', 'BLOCK', '0', 'STREAMS', FIRST, '$'];
 const RENAME = ['RENAME', SECOND, FIRST];
 
 /** Blocks two clients, and returns once the first one's command is suspended. */
@@ -90,13 +95,61 @@ test.each(POPS)('a switchover waits for a woken %s', (_name, kind) => {
 test.each([undefined, 'x1'])('XREAD at %s returns the entries that woke it', (host) => {
   const world = new World(withMemory, CLOCK_READ_US);
   const [writer, reader] = [world.connect('slow'), world.connect('slow', host)];
-  world.ask(writer, ...NAMES.map((name) => ['XADD', SECOND, `1-${name}`, 'field', name]));
+  world.ask(writer, ...STREAM);
   const expected = world.ask(writer, ['XREAD', 'STREAMS', SECOND, '0']).replace(SECOND, FIRST);
   const start = vi.spyOn(world.node().longReads, 'start');
-  reader.send(['XREAD', 'BLOCK', '0', 'STREAMS', FIRST, '$'], ['PING']);
+  reader.send(READ, ['PING']);
   world.cluster.run(100);
   writer.send(RENAME, ['XADD', FIRST, '2-0', 'field', 'late'], ['XTRIM', FIRST, 'MAXLEN', '5']);
   world.cluster.until(() => reader.replies.length === 2);
   expect(reader.replies).toEqual([expected, 'PONG']);
   expect(start).toHaveBeenCalledOnce();
+});
+
+test.each(POPS)('another tenant is woken in the same turn as a suspended %s', (_name, kind) => {
+  const world = new World(withMemory, CLOCK_READ_US);
+  const [writer, waiter] = [world.connect('slow'), world.connect('slow')];
+  const [other, reader] = [world.connect('other'), world.connect('other')];
+  world.ask(writer, kind.fill);
+  world.ask(other, ['XGROUP', 'CREATE', FIRST, 'g', '$', 'MKSTREAM']);
+  waiter.send(kind.take(COUNT));
+  reader.send(['XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', '0', 'STREAMS', FIRST, '>']);
+  world.cluster.run(100);
+  // Its key becomes ready at the end of the lock, as when that removes expired keys.
+  const { waiting } = world.node();
+  const unlocked = waiting.unlocked.bind(waiting);
+  vi.spyOn(waiting, 'unlocked').mockImplementationOnce(() => {
+    unlocked();
+    waiting.flushed(world.node().cluster?.tenants.numbered(2) ?? assert.fail());
+  });
+  world.begin([evalOf(`redis.call('RENAME', KEYS[2], KEYS[1]) ${spin(100)}`)], writer);
+  world.cluster.until(() => waiter.replies.length === 1);
+  expect(world.ask(other, ['INCR', SECOND])).toBe('1');
+  expect(reader.replies).toEqual([]);
+});
+
+const BLOCKING: Array<[string, Request[], Request]> = [
+  ...POPS.map(([name, { fill, take }]): [string, Request[], Request] => [
+    name,
+    [fill],
+    take(COUNT),
+  ]),
+  ['BLPOP', [['RPUSH', SECOND, 'a']], ['BLPOP', FIRST, '0']],
+  ['XREAD', STREAM, READ],
+  ['a timeout', [['SET', SECOND, 'v']], ['BLPOP', FIRST, '0.2']],
+];
+
+test.each(BLOCKING)('SKIP and CACHING NO end with %s', (_name, fill, request) => {
+  const world = new World(withMemory, CLOCK_READ_US);
+  const [writer, waiter] = [world.connect('slow'), world.connect('slow')];
+  world.ask(writer, ...fill);
+  world.ask(waiter, ['HELLO', '3'], ['CLIENT', 'TRACKING', 'ON', 'OPTOUT']);
+  world.ask(waiter, ['CLIENT', 'CACHING', 'NO']);
+  waiter.send(['CLIENT', 'REPLY', 'SKIP'], request, ['STRLEN', '{t}read']);
+  world.cluster.run(100);
+  world.ask(writer, RENAME);
+  world.cluster.until(() => waiter.replies.length > 0);
+  world.ask(writer, ['SET', '{t}read', 'v']);
+  world.cluster.run(100);
+  expect(waiter.replies).toEqual(['0', 'invalidate,{t}read']);
 });
