@@ -49,17 +49,19 @@ export class ShutdownLoop implements ControllerLoop {
     const planned = state.map.shards.flatMap((shard): PlannedMove | [] => {
       const { id, primary } = shard;
       if (primary === null || !shuttingDown.has(primary) || moving.has(id)) return [];
-      const promotion = { shard: id, from: null, toPrimary: true };
+      const promotion = { shard: id, toPrimary: true };
       const to = successorOf(fleet, shard);
-      if (to !== undefined) return { ...promotion, reason: 'switch', to };
+      if (to !== undefined) return { ...promotion, reason: 'switch', from: null, to };
       if (!mayCopy || fleet.isLeftToSave(shard)) return [];
       if (fleet.shuttingDownMs(primary) < COPY_AFTER_MS) return [];
-      return memory.toNewNode({ ...promotion, reason: 'repair' }) ?? [];
+      // The primary leaves: `failover/proof.ts` would not miss a surplus replica that had counted.
+      return memory.toNewNode({ ...promotion, reason: 'repair', from: primary }) ?? [];
     });
     if (planned.length === 0) return NO_STEP;
     const change = new Change(state, wallMs);
-    for (const { id, shard, oldPrimary } of change.begin(state.map, planned.slice(0, MOVES_MAX))) {
-      const asked = change.fork(oldPrimary === undefined ? undefined : this.#actorOf(oldPrimary));
+    for (const { id, shard } of change.begin(state.map, planned.slice(0, MOVES_MAX))) {
+      const { primary } = state.map.shards[shard];
+      const asked = change.fork(primary === null ? undefined : this.#actorOf(primary));
       asked.event({
         operation: 'shard.failover.planned',
         subject: `shard ${shard}`,

@@ -226,6 +226,9 @@ test.each(FEW_SEEDS)('a node that stops beside a crashed one keeps its keys, see
   run.cluster.process(crashed).kill();
   run.cluster.run(run.draws.pick([0, 50, 300, 900, 1500, 3000]));
   expect(run.stop([stopped], [])).toBeLessThan(8000);
+  // A failover could not tell that it had lost a surplus replica, and with it acknowledged writes.
+  const { shards } = run.cluster.leadingPeer.state.map;
+  expect(shards.filter(({ replicas }) => replicas.length > 1)).toEqual([]);
   expect(run.values()).toEqual(KEYS);
 });
 
