@@ -9,8 +9,8 @@
  * A process that was declared dead and returns keeps its data. Its shards start a new epoch,
  * because sealed replicas reject the old one.
  *
- * A new process may offer the shards that the last one saved. Those that no live replica can take
- * over at once continue with that data, in a new epoch and without replicas.
+ * A new process may offer the shards that the last one saved. Those whose replicas are all down
+ * or shutting down continue with that data, in a new epoch and without replicas.
  */
 import {
   asEpoch,
@@ -90,8 +90,8 @@ export function admit(
   // Until it is replaced, the shards of a node that is not fenced do not fail over.
   if (waiting === undefined || !isFenced) {
     const mayHaveIt = (node: NodeId): boolean => !fleet.isDown(node) || fleet.mayHaveSurvived(node);
-    // A save has every write, which a replica that cannot take over at once may lack.
-    const stranded = lost.filter((shard) => !proofs.canFailOverNow(shard));
+    // A save may yet fail to load, so it replaces no copy that will remain.
+    const stranded = lost.filter((shard) => !hasCopy(shard, (node) => fleet.remains(node)));
     const resumed = new Set(resumable(state, stranded, saved));
     const awaiting = new Set(lost.filter((it) => !resumed.has(it) && hasCopy(it, mayHaveIt)));
     replace(change, state, record, facts, { awaiting, resumed });

@@ -79,3 +79,26 @@ test('nothing waits for a save that has failed', () => {
   expect(world.ask('x1', ['SET', KEYS[0], 'new'])).toEqual(['OK']);
   expect(world.ask('x1', ...kept.map((key) => ['GET', key]))).toEqual(kept);
 });
+
+test('a replica that keeps running is not given up for a save', () => {
+  const world = new WarmWorld();
+  const { cluster } = world;
+  assert(cluster.call('tenant.update', { name: 'default', replicas: 2, ack: 'replica' })?.ok);
+  assert(cluster.call('meta.set-lease', { leaseMs: 5000 })?.ok);
+  cluster.run(3000);
+  world.ask('x1', ...KEYS.map((key) => ['SET', key, key]));
+  cluster.run(500);
+  const stopping = [cluster.nodeOf(KEYS[0]), cluster.nodeOf(KEYS[0], 'replica')];
+  // Without a leader, they hand nothing over.
+  cluster.process('m1').kill();
+  world.stop(...stopping);
+  for (const name of stopping) world.start(name);
+  world.machine(stopping[0]).diskUs = 200_000;
+  const { epoch } = cluster.nodes.get('x1')?.cluster?.routing.map ?? assert.fail();
+  cluster.process('m1').start();
+  const node = cluster.nodes.get(stopping[0]) ?? assert.fail();
+  cluster.until(() => (node.cluster?.routing.map.epoch ?? 0) > epoch);
+  cluster.process(stopping[0]).kill();
+  cluster.run(30_000);
+  expect(world.ask('x1', ...KEYS.map((key) => ['GET', key]))).toEqual(KEYS);
+});
