@@ -45,6 +45,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 
 - Keys are limited to 64 KiB, and values to 64 MiB by default. \`proto-max-bulk-len\` raises the latter to at most 512 MiB, or 256 MiB in a cluster.
 - \`XREADGROUP\` returns at most 1,000 entries per stream, and about 10,000 in total, if it has blocked, or if all would not fit into a reply or into memory.
+- A blocked client that is woken skips those of its keys that have got another type, as in Redis 7.0. Redis 8.8 replies with \`WRONGTYPE\`.
 - \`SWAPDB\` fails the transactions of all clients that watch a key in either database.
 - HyperLogLogs have the same bytes as in Redis, with \`hll-sparse-max-bytes\` fixed at 3000. \`PFCOUNT\` does not count as a change for \`WATCH\` and tracking.
 - Distances stored by \`STOREDIST\` can differ from those of Redis in their last digits. Scores and Lua numbers are printed with the fewest digits that parse to the same number; Redis occasionally prints one more.
@@ -74,7 +75,7 @@ Lua scripts return the same results and errors as in Redis, with the differences
 
 **Other clients.** Redis answers \`BUSY\` to all clients during a slow script. cachectl suspends a long script, transaction or command every 2 ms, and serves other namespaces in between. It stays atomic:
 
-- Requests for keys of its own namespace on that node wait until it ends. \`PING\` and \`INFO\` do not. Its tenant's subscriptions wait once it has published, and \`PUBLISH\` while its messages are delivered. If a later request delays them too, the tenant's further scripts and transactions wait for them. \`CONFIG SET\`, \`CLIENT PAUSE\`, \`UNPAUSE\` and \`UNBLOCK\` wait too, and so do the timeouts of its blocked clients, except those that [wait at a proxy](proxy.md). \`SCRIPT\` and \`FUNCTION\`, except \`KILL\` and \`STATS\`, wait for a transaction that has used them, and Pub/Sub commands for one that has subscribed or unsubscribed.
+- Requests for keys of its own namespace on that node wait until it ends. \`PING\` does not, nor does \`INFO\` unless it has run \`SWAPDB\`. Its tenant's subscriptions wait once it has published, and \`PUBLISH\` while its messages are delivered. If a later request delays them too, the tenant's further scripts and transactions wait for them. \`CONFIG SET\`, \`CLIENT PAUSE\`, \`UNPAUSE\` and \`UNBLOCK\` wait too, and so do the timeouts of its blocked clients, except those that [wait at a proxy](proxy.md). \`SCRIPT\` and \`FUNCTION\`, except \`KILL\` and \`STATS\`, wait for a transaction that has used them, and Pub/Sub commands for one that has subscribed or unsubscribed.
 - No key of the namespace expires or is evicted by another client while it runs, and it evicts no key that it has used. Memory that it has freed counts as its own until it ends, because it can fill it again, and its replicas still need it.
 - On a full node, other tenants can borrow half of the headroom meanwhile, which the namespace repays before the reply. Beyond that a small write evicts its own namespace's keys, even within its quota. If its policy can evict none, or only those that it has just written, it waits like a large one; a script holds its own namespace meanwhile. A write that grows an existing string, a function, and a script that has a \`#!\` line or begins with a removal get \`OOM\` instead.
 - A write that adds or copies more than 1 MiB, and cannot borrow that, waits for suspended requests, at most two of each namespace, or eight if it would otherwise be refused. It waits again if one begins while it evicts. A namespace that has kept it waiting twice, and that it may evict from, then starts no script, transaction, storing command or large write until the write has had its turn. Nor does the write's own namespace. Other long commands can still make it fail with \`OOM\`. A script that has written waits too, where it would otherwise fail. If scripts or transactions that have begun would wait for each other, the last one gets \`OOM\`. While such a large write runs, the scripts, transactions, storing commands and large writes of the namespaces that it may evict from wait.
@@ -121,6 +122,7 @@ Every stop after a write is [reported](durability.md#data-loss-events).
 - In a cluster, a script can flush a database only in a one-shard tenant.
 - \`server\` is another name for \`redis\`, as in Valkey. Valkey's constants, such as \`server.VALKEY_VERSION\`, are not defined.
 - Read-only scripts and functions can call \`PFCOUNT\`, which Redis refuses.
+- \`TIME\` advances during a script or transaction. Keys still expire by the time of its start.
 - \`pairs\` returns nothing for \`_G\` and for libraries such as \`string\`.
 
 ### Work that is not suspended
@@ -132,6 +134,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Matching one message against all of its tenant's patterns, and one long name against a long pattern with \`?\` or \`[\`.
 - Sending a message that is published at a proxy, at another node, or while its namespace is locked, and a proxy's keyspace events and broadcast invalidations: up to 2 ms for each client.
 - At a proxy, splitting a request by shard and merging its replies, or those of \`SCRIPT EXISTS\`: about 80 ms for 100,000 keys, and 3 ms for each megabyte.
+- A blocking command that is woken behind hundreds of other clients of its key: 100 to 400 ms for a million elements.
 - Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
 - Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`. Evicting small keys for a write of up to 1 MiB (4 MiB if most keys are large), or for one that had to wait while it evicted: about 13 ms for each megabyte, and up to 50 ms with values of a few bytes.
 - The values below 64 KiB in an \`MGET\` that consists mostly of larger ones: 1 to 4 ms for each megabyte.

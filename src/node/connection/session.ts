@@ -297,17 +297,20 @@ export class Session extends SessionState implements ConnectionHandler {
   /** Replies to the blocked request without running it. Ignored if the reason differs. */
   answer(reason: BlockReason, write: (out: OutputBuffer) => void): void {
     if (this.blocked?.reason !== reason || this.isDestroyed) return;
-    if (this.isBlocked) this.endOneTimeModes();
+    if (this.isBlocked) {
+      this.endSkip();
+      // `CLIENT CACHING` was for this request too.
+      if (this.trackingMode !== undefined) this.trackingMode.caching = undefined;
+    }
     this.#block.end();
     this.respond(write);
     if (!this.closed && !this.#isWaiting()) this.#continue();
     this.#endIfDone();
   }
 
-  /** For a blocked request that is not rerun: `CLIENT REPLY SKIP` and `CLIENT CACHING` were for it alone. */
-  endOneTimeModes(): void {
+  /** For a blocked request that is not rerun: `CLIENT REPLY SKIP` applied to it, not to the next. */
+  endSkip(): void {
     if (this.replyMode === 'skip-this') this.passReply();
-    if (this.trackingMode !== undefined) this.trackingMode.caching = undefined;
   }
 
   override destroy(): void {

@@ -464,17 +464,14 @@ export class WaitingClients {
       atomic.claim.command = call;
       const taken = takeFor(call, waiting);
       if (typeof taken !== 'boolean') executor.finishWoken(call, taken);
-      if (this.#node.atomic === atomic) {
-        if (atomic.isRunning) atOnce(andThen(atomic.end(call)));
-        atomic.memory.commandEnded(false);
-        if (taken === false) return false;
-        admission.complete(call, command, 0);
-      }
-      // It is suspended, or its reply is built from a snapshot.
-      if (session.blocked?.reason === 'steps') {
-        session.endOneTimeModes();
+      if (this.#node.atomic !== atomic) {
+        session.endSkip();
         return true;
       }
+      if (atomic.isRunning) atOnce(andThen(atomic.end(call)));
+      atomic.memory.commandEnded(false);
+      if (taken === false) return false;
+      admission.complete(call, command, 0);
     } else if (!call.failed) {
       // Admission has blocked it for another reason.
       return true;

@@ -88,14 +88,14 @@ const hasLargeOnes = (stream: Stream, first: number, count: number): boolean =>
   stream.bytes > BYTES_AT_ONCE &&
   stream.countWithin(first, count, 1, BYTES_AT_ONCE) < count;
 
-/** Replies with the entries after these ids. Returns false if there are none. */
+/** Replies with the entries after these ids. Returns false if there are none, or a woken client's rest. */
 function* readAfter(
   call: Call,
   node: NodeParts,
   { first, end, count }: ReadOptions,
   ids: Ids,
   marks: Marks,
-): Generator<undefined, boolean> {
+): Work<boolean | Work> {
   const found: Found[] = [];
   const seen = end - first > 1 ? new Set<number>() : undefined;
   let [bytes, repeatedBytes] = [0, 0];
@@ -123,6 +123,8 @@ function* readAfter(
   if (!fitsReply(call, node, repeatedBytes)) return true;
   const isMuch =
     bytes > BYTES_AT_ONCE || found.reduce((sum, { count: taken }) => sum + taken, 0) > STEP_ITEMS;
+  // Snapshots for all its readers would count each later removal against each of them.
+  if (isMuch && node.waiting.isServing) return replyWith(call, node, found);
   if (isMuch && !node.atomic.isRunning) yield* andThen(replyFromSnapshot(call, node, found));
   else yield* replyWith(call, node, found);
   return true;
@@ -221,7 +223,8 @@ function* readOrWait(call: Call, node: NodeParts, options: ReadOptions, mayBlock
   const { version } = call;
   const { blockMs = 0, first, end } = options;
   const ids = yield* relativeIds(call, options);
-  if (ids === undefined || (yield* readAfter(call, node, options, ids, undefined))) return;
+  if (ids === undefined || (yield* readAfter(call, node, options, ids, undefined)) !== false)
+    return;
   if (!mayBlock) return writeNullArray(call.out, version);
   // With `$` and `+` resolved, a request that resumes on another node misses no entry.
   const request = yield* withIds(call, end, ids);

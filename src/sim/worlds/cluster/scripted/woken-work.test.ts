@@ -97,13 +97,15 @@ test.each([undefined, 'x1'])('XREAD at %s returns the entries that woke it', (ho
   const [writer, reader] = [world.connect('slow'), world.connect('slow', host)];
   world.ask(writer, ...STREAM);
   const expected = world.ask(writer, ['XREAD', 'STREAMS', SECOND, '0']).replace(SECOND, FIRST);
-  const start = vi.spyOn(world.node().longReads, 'start');
   reader.send(READ, ['PING']);
   world.cluster.run(100);
-  writer.send(RENAME, ['XADD', FIRST, '2-0', 'field', 'late'], ['XTRIM', FIRST, 'MAXLEN', '5']);
+  const later = [
+    ['XADD', FIRST, '2-0', 'field', 'late'],
+    ['XTRIM', FIRST, 'MAXLEN', '5'],
+  ];
+  world.begin([RENAME, ...later], writer);
   world.cluster.until(() => reader.replies.length === 2);
   expect(reader.replies).toEqual([expected, 'PONG']);
-  expect(start).toHaveBeenCalledOnce();
 });
 
 test.each(POPS)('another tenant is woken in the same turn as a suspended %s', (_name, kind) => {
@@ -152,4 +154,17 @@ test.each(BLOCKING)('SKIP and CACHING NO end with %s', (_name, fill, request) =>
   world.ask(writer, ['SET', '{t}read', 'v']);
   world.cluster.run(100);
   expect(waiter.replies).toEqual(['0', 'invalidate,{t}read']);
+});
+
+test('CACHING YES covers an XREAD that is suspended when it is woken', () => {
+  const world = new World(withMemory, CLOCK_READ_US);
+  const [writer, reader] = [world.connect('slow'), world.connect('slow')];
+  world.ask(writer, ...STREAM);
+  world.ask(reader, ['HELLO', '3'], ['CLIENT', 'TRACKING', 'ON', 'OPTIN']);
+  world.ask(reader, ['CLIENT', 'CACHING', 'YES']);
+  reader.send(READ);
+  world.cluster.run(100);
+  world.ask(world.begin([RENAME], writer), ['DEL', FIRST]);
+  world.untilEnd();
+  expect(reader.replies.at(-1)).toBe(`invalidate,${FIRST}`);
 });
