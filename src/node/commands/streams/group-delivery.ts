@@ -25,7 +25,7 @@ import { ENTRY_FRAMING_BYTES, writeEntry, writtenBytes } from './replies.ts';
 
 /**
  * A call delivers only a batch if all its entries would not fit into a reply or into memory, or if
- * it has waited for them, since a wake-up cannot yield. Each stream may still deliver one entry.
+ * it has waited for them, since its wake-up does not yield. Each stream may still deliver one entry.
  */
 const BATCH = Object.freeze({ ofStream: 1000, total: 10_000 });
 
