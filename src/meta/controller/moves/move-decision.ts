@@ -320,7 +320,10 @@ function drop(move: Move, view: MoveView): MoveDecision {
       ? back(replicas, 'the shard would be under-replicated without it')
       : WAIT;
   }
-  if (isReplaced(view)) return { kind: 'step', phase: 'done', change: { learners: rest } };
+  // The primary's handover cannot wait for a source that is down.
+  const isInTheWay = view.isShuttingDown(primary) && !view.isLive(from);
+  if (isInTheWay || isReplaced(view))
+    return { kind: 'step', phase: 'done', change: { learners: rest } };
   // Waiting is futile if every remaining replica is out of memory.
   const isInVain = replicas.every((node) => view.reportOf(node)?.isLacking === true);
   return replicas.length > 0 && isInVain

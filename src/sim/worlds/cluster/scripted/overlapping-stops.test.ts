@@ -232,6 +232,18 @@ test.each(FEW_SEEDS)('a node that stops beside a crashed one keeps its keys, see
   expect(run.values()).toEqual(KEYS);
 });
 
+test.each(FEW_SEEDS)('a node can stop just after it has got a last copy, seed %i', (seed) => {
+  const run = new Run(seed);
+  const { cluster } = run;
+  cluster.addNode('n9');
+  cluster.run(1000);
+  const stopped = cluster.nodeOf(KEYS[0]);
+  cluster.process(cluster.nodeOf(KEYS[0], 'replica')).kill();
+  run.stop([stopped], []);
+  expect(run.stop([cluster.nodeOf(KEYS[0])], [])).toBeLessThan(5000);
+  expect(run.values()).toEqual(KEYS);
+});
+
 test.each(FEW_SEEDS)('overlapping stops outlast a change of the leader, seed %i', (seed) => {
   const run = new Run(seed, META_PEERS);
   const { cluster, draws } = run;
