@@ -134,7 +134,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Matching one message against all of its tenant's patterns, and one long name against a long pattern with \`?\` or \`[\`.
 - Sending a message that is published at a proxy, at another node, or while its namespace is locked, and a proxy's keyspace events and broadcast invalidations: up to 2 ms for each client.
 - At a proxy, splitting a request by shard and merging its replies, or those of \`SCRIPT EXISTS\`: about 80 ms for 100,000 keys, and 3 ms for each megabyte.
-- A blocking command that is woken behind hundreds of other clients of its key: 100 to 400 ms for a million elements.
+- A blocking command that is woken behind hundreds of other clients of its key: 0.1 to 0.2 ms for a thousand popped elements, and 0.8 ms for a thousand stream entries.
 - Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
 - Copying, checking or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`. Evicting small keys for a write of up to 1 MiB (4 MiB if most keys are large), or for one that had to wait while it evicted: about 13 ms for each megabyte, and up to 50 ms with values of a few bytes.
 - The values below 64 KiB in an \`MGET\` that consists mostly of larger ones: 1 to 4 ms for each megabyte.
