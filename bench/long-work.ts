@@ -4,8 +4,8 @@
  *     npm run bench -- long-work [--server PATH]... [--against-checkout PATH] [--rounds 3] [--seconds 3]
  *                                [--only REGEX]
  *
- * The servers take turns. In a round, each repeats a batch and undoes it for `--seconds`; only the
- * batches count. A row has each server's median, and our ratio to each of the others with its range:
+ * The servers take turns with each batch, so that a change of the machine's speed affects all alike. A
+ * round lasts `--seconds` for each server; undoing a batch does not count. A row has each server's median, and our ratio to each of the others with its range:
  * above 1, we cost more. Linux only.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,12 +18,12 @@ import { ROUND_SECONDS, spreadText } from './support/rounds.ts';
 
 const MEMBERS = 500_000;
 const REMOVALS_PER_BATCH = 3;
-const SHORT_PER_BATCH = 100_000;
+const SHORT_PER_BATCH = 20_000;
 /** The time for a new node's own warm-up. */
 const START_MS = 3000;
 /** The kernel adds a process's CPU time when it sleeps. */
 const ACCOUNTING_MS = 20;
-const WARM_UP_MS = 500;
+const WARM_UP_MS = 1000;
 
 interface Row {
   readonly title: string;
@@ -72,26 +72,34 @@ const { values: flags } = parseArgs({
   },
 });
 
-/** Returns the CPU time of one operation, in microseconds. */
-async function play(
+/** Returns the CPU time of a batch, in milliseconds. */
+async function runBatch(
   { name, pid, client }: (typeof servers)[number],
-  { title, requests, times, restore }: Row,
-  durationMs: number,
+  { title, restore }: Row,
+  batch: readonly Words[],
 ): Promise<number> {
-  const batch = Array.from({ length: times }, () => requests).flat();
-  const endMs = performance.now() + durationMs;
-  let [cpuMs, operations] = [0, 0];
-  while (performance.now() < endMs) {
-    const startMs = cpuMsOf(pid);
-    const error = await client.send(batch);
-    if (error !== '') throw new Error(`${name}, ${title}: ${error}`);
-    await sleep(ACCOUNTING_MS);
-    cpuMs += cpuMsOf(pid) - startMs;
-    operations += times;
-    await client.send(restore?.() ?? []);
-    await sleep(ACCOUNTING_MS);
+  const startMs = cpuMsOf(pid);
+  const error = await client.send(batch);
+  if (error !== '') throw new Error(`${name}, ${title}: ${error}`);
+  await sleep(ACCOUNTING_MS);
+  const cpuMs = cpuMsOf(pid) - startMs;
+  if (restore === undefined) return cpuMs;
+  await client.send(restore());
+  await sleep(ACCOUNTING_MS);
+  return cpuMs;
+}
+
+/** Returns each server's CPU time for one operation, in microseconds. */
+async function play(row: Row, msPerServer: number): Promise<number[]> {
+  const batch = Array.from({ length: row.times }, () => row.requests).flat();
+  const endMs = performance.now() + msPerServer * servers.length;
+  const cpuMs = servers.map(() => 0);
+  let turns = 0;
+  for (; performance.now() < endMs; turns++) {
+    for (const [at, server] of inTurn([...servers.entries()], turns))
+      cpuMs[at] += await runBatch(server, row, batch);
   }
-  return (cpuMs * 1000) / operations;
+  return cpuMs.map((ms) => (ms * 1000) / (turns * row.times));
 }
 
 pin(process.pid, CLIENT_CORE);
@@ -106,12 +114,11 @@ try {
     `| | ${servers.map(({ name }) => name).join(' | ')} |\n| --- |${' --: |'.repeat(servers.length)}`,
   );
   for (const row of ROWS.filter(({ title }) => new RegExp(flags.only).test(title))) {
-    for (const server of servers) await play(server, row, WARM_UP_MS);
+    await play(row, WARM_UP_MS);
     const costs = servers.map((): number[] => []);
     for (let round = 0; round < Number(flags.rounds); round++) {
-      for (const [at, server] of inTurn([...servers.entries()], round)) {
-        costs[at].push(await play(server, row, Number(flags.seconds) * 1000));
-      }
+      for (const [at, cost] of (await play(row, Number(flags.seconds) * 1000)).entries())
+        costs[at].push(cost);
     }
     const [ours, ...others] = costs;
     const cells = others.map((other) => `${spreadText(other)}; ${ratioToBest([ours, other]).text}`);
