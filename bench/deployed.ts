@@ -14,7 +14,7 @@
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { setup as buildPackage } from '../scripts/test-program.ts';
 import { createCertificate } from '../src/cli/tls/certificate-directory.ts';
@@ -28,7 +28,7 @@ import {
   deployTwemproxy,
 } from './support/deployments.ts';
 import { inTurn } from './support/peers.ts';
-import { CLIENT_CORE, describeMachine, pin } from './support/redis-servers.ts';
+import { CLIENT_CORE, describeMachine, pin, packageOf } from './support/redis-servers.ts';
 import { ReplayClient } from './support/replay-client.ts';
 import { inRounds, ROUND_SECONDS, spreadText } from './support/rounds.ts';
 
@@ -139,7 +139,8 @@ const [cert, key, ca] = ['cluster.crt', 'cluster.key', 'ca.crt'].map((file) =>
 );
 const tls = { cert, key, ca };
 const checkout = flags['against-checkout'];
-const other = checkout === undefined ? undefined : resolve(checkout, 'bin/cachectl.js');
+const other =
+  checkout === undefined ? undefined : join(await packageOf(checkout), 'bin/cachectl.js');
 
 console.log(`${describeMachine()}; ${flags.rounds} rounds of at least ${flags.seconds} s\n`);
 console.log('| Workload | Server | Requests per CPU second | Hit rate | p99, ms | Ratio |');

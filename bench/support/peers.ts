@@ -5,7 +5,7 @@
  *                               Valkey that you have built. May be given several times. Without it:
  *                               `redis-server`
  *     --io-threads N            starts each of them a second time, with so many I/O threads
- *     --against-checkout PATH   another checkout of cachectl, with its packages installed
+ *     --against-checkout PATH   another checkout of cachectl, with its dependencies installed; it is built
  *
  * All run in turn on the servers' core. I/O threads may use all cores but the client's. With two
  * cores that is the same core, so only their CPU time is meaningful.
@@ -19,6 +19,7 @@ import {
   type Contender,
   MEMORY,
   fill,
+  packageOf,
   startNode,
   startNodeOf,
   startPinned,
@@ -108,7 +109,7 @@ async function startServer(program: string, ioThreads?: string): Promise<Contend
   return { ...contender, name: `${contender.name}${suffix}` };
 }
 
-function startCheckout(path: string): Promise<Contender> {
+async function startCheckout(path: string): Promise<Contender> {
   const revision = execFileSync('git', ['-C', path, 'rev-parse', '--short', 'HEAD']);
-  return startNodeOf(path, `cachectl ${String(revision).trim()}`);
+  return startNodeOf(await packageOf(path), `cachectl ${String(revision).trim()}`);
 }

@@ -1,9 +1,11 @@
 /** The servers of a comparison, all on the same core, filled with the same keys. */
-import { execFileSync, spawn } from 'node:child_process';
+import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { cpus, release } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 import { installed, setup as buildPackage } from '../../scripts/test-program.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
@@ -33,14 +35,24 @@ export async function startNode(name: string, ...flags: readonly string[]): Prom
   return startNodeOf(installed, name, ...flags);
 }
 
-/** The same from another checkout. */
+/** Builds another checkout, and returns its package's folder. Its sources would run more slowly. */
+export async function packageOf(checkout: string): Promise<string> {
+  const builder = pathToFileURL(resolve(checkout, 'scripts/test-program.ts')).href;
+  const code = `await (await import(${JSON.stringify(builder)})).setup()`;
+  await promisify(execFile)(process.execPath, ['--input-type=module', '-e', code], {
+    cwd: checkout,
+  });
+  return resolve(checkout, '.cache/installed');
+}
+
+/** A node from a package's folder. */
 export function startNodeOf(
-  checkout: string,
+  folder: string,
   name: string,
   ...flags: readonly string[]
 ): Promise<Contender> {
   return startPinned(name, (port) => [
-    ...[process.execPath, join(checkout, 'bin/cachectl.js'), 'node', 'start'],
+    ...[process.execPath, join(folder, 'bin/cachectl.js'), 'node', 'start'],
     ...(flags.includes('--memory') ? [] : ['--memory', MEMORY]),
     ...['--log-level', 'warn', '--listen', `127.0.0.1:${port}`, ...flags],
   ]);

@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import { installed, setup as buildPackage } from '../../scripts/test-program.ts';
 import { createCertificate } from '../../src/cli/tls/certificate-directory.ts';
 import { freePort } from '../../test/harness/redis-server.ts';
-import { type Contender, MEMORY, startNodeOf, startPinned } from './redis-servers.ts';
+import { type Contender, MEMORY, packageOf, startNodeOf, startPinned } from './redis-servers.ts';
 
 export interface SecuredServer extends Contender {
   /** The TLS port, and the options that redis-benchmark needs for it. */
@@ -17,7 +17,7 @@ export interface SecuredServer extends Contender {
 
 /**
  * @param programs servers that take the settings of Redis
- * @param checkout another checkout of cachectl, with its packages installed
+ * @param checkout another checkout of cachectl, with its dependencies installed
  * @returns ours first
  */
 export async function startSecured(
@@ -53,7 +53,8 @@ export async function startSecured(
     const hosts = ['127.0.0.1'];
     await createCertificate({ name: 'cluster', hosts, days: 1, isOfClient: false, directory });
     await addNode(installed, 'cachectl');
-    if (checkout !== undefined) await addNode(resolve(checkout), basename(resolve(checkout)));
+    if (checkout !== undefined)
+      await addNode(await packageOf(checkout), basename(resolve(checkout)));
     for (const program of programs) {
       await add((tlsPort) =>
         startPinned('redis', (port) => [
