@@ -23,6 +23,8 @@ async function startFull() {
   const { defaultDomain: domain } = running.node;
   for (let at = 0; domain.evicted === 0; at += 100)
     await client.exchange(times(100, (next) => ['SET', `old${at + next}`, VALUE]));
+  // Housekeeping would otherwise evict for the grown tables at some point of the test.
+  while (running.node.engine.maintain(MEMORY_BYTES) === 'more');
   return {
     domain,
     engine: running.node.engine,
