@@ -242,6 +242,13 @@ export class LuaHeap {
     return isSingle && this.typeAt(this.#nodeAt(table, 0)) === LUA_TYPE.nil;
   }
 
+  /** Whether the table differs from a new array of this size only in its items. */
+  isPlainArray(table: number, count: number): boolean {
+    const isUnhashed = this.typeAt(this.keyOf(this.#nodeAt(table, 0))) === LUA_TYPE.nil;
+    const hasSize = this.itemCountOf(table) === count && this.bytes[table + TABLE.nodesLog2] === 0;
+    return isUnhashed && hasSize && !this.hasMetatable(table);
+  }
+
   hasMetatable(table: number): boolean {
     return this.words[(table + TABLE.metatable) >> 2] !== 0;
   }

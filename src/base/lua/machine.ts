@@ -389,7 +389,7 @@ export class LuaMachine extends LuaStack {
 
   pushKept(number: number): void {
     const { heap } = this;
-    heap.copy(heap.itemOf(heap.registryOf(this.calls.state), number), this.push(LUA_TYPE.nil));
+    this.pushSlot(heap.itemOf(heap.registryOf(this.calls.state), number));
   }
 
   /** The address of a table in the registry. */

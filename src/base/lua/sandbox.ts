@@ -177,6 +177,21 @@ export class Sandbox {
     lua.top = -3;
   }
 
+  /**
+   * Makes a read-only global an array of `count` items, and pushes it. The caller must set them all:
+   * the last script's array is reused if it has that shape, since no script can keep a reference.
+   */
+  pushGlobalArray(name: number, count: number): void {
+    const { lua } = this;
+    const { heap } = lua;
+    const slot = heap.fieldOf(lua.keptObject(this.#globals), name);
+    if (heap.typeAt(slot) === LUA_TYPE.table && heap.isPlainArray(heap.objectAt(slot), count))
+      return lua.pushSlot(slot);
+    lua.newTable(count);
+    lua.pushCopy(-1);
+    this.setGlobal(name);
+  }
+
   /** Makes read-only globals that have one library and nothing else, for `callWithGlobals`. */
   makeGlobals(name: string, library: LuaLibrary): number {
     const { lua } = this;

@@ -134,6 +134,11 @@ export abstract class LuaStack {
     this.heap.words[this.push(LUA_TYPE.string) >> 2] = name;
   }
 
+  /** Pushes the value in a table's slot. */
+  pushSlot(slot: number): void {
+    this.heap.copy(slot, this.push(LUA_TYPE.nil));
+  }
+
   /** Pushes a copy of the value at `index`. */
   pushCopy(index: number): void {
     this.heap.copy(this.slotOf(index), this.push(LUA_TYPE.nil));

@@ -237,9 +237,11 @@ export class NodeHost implements ScriptHost {
     this.#out.clear();
     this.request.clear();
     // A script's `SELECT` does not outlast it. `SWAPDB` may have changed the domain.
-    const domain = databases.of(session).get(this.#database) ?? this.#domain ?? session.domain;
-    session.select(this.#database, domain);
-    call.domain = domain;
+    if (session.database !== this.#database || atomic.hasSwapped) {
+      const domain = databases.of(session).get(this.#database) ?? this.#domain ?? session.domain;
+      session.select(this.#database, domain);
+    }
+    call.domain = session.domain;
   }
 
   /** A node without primaries has no share of a memory quota, and nothing to write to. */

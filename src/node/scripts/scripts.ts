@@ -5,7 +5,7 @@
  * cached when a machine is discarded, and are compiled again. A library is loaded on its first call.
  */
 import type { FunctionLibrary } from '../../model/index.ts';
-import type { LuaMachine, Sandbox } from '../../base/lua/index.ts';
+import type { Sandbox } from '../../base/lua/index.ts';
 import { writeBulkText } from '../../base/resp/index.ts';
 import type { Call } from '../exec/call.ts';
 import { inSlices } from '../exec/long-work.ts';
@@ -119,7 +119,8 @@ export class Scripts {
   /** Starting a machine takes as long as several slices, so it is a step of its own. */
   *#prepare(call: Call, index: number): Work<Source | undefined> {
     const source = yield* readSource(call.bytesOf(index));
-    if (this.#use(call, tenantOf(call.session), () => true) === undefined) return undefined;
+    if (this.#use(call, tenantOf(call.session), () => true, undefined) === undefined)
+      return undefined;
     yield;
     return source;
   }
@@ -157,10 +158,13 @@ export class Scripts {
       cache.keep(script);
       writeBulkText(call.out, script.sha);
     };
-    if (isLong(script)) return this.run(call, { ...NOT_CALLED, script }, keep);
-    const compile = (machine: Machine) => this.#functionOf(call, machine, script);
     const tenant = tenantOf(call.session);
-    if (this.#use(call, tenant, compile) === undefined) this.#caches.forget(tenant, script);
+    const compileLong = (machine: Machine): Rest =>
+      this.#loadAndStart(call, machine, { ...NOT_CALLED, script }, keep);
+    if (isLong(script)) return this.#use(call, tenant, compileLong, undefined);
+    const compile = (machine: Machine) => this.#functionOf(call, machine, script);
+    if (this.#use(call, tenant, compile, undefined) === undefined)
+      this.#caches.forget(tenant, script);
     else keep();
   }
 
@@ -194,7 +198,7 @@ export class Scripts {
           });
         return this.#startLong(call, machine, LIBRARY, load, () => {});
       };
-      yield* andThen(this.#use(call, functionsKey(tenantOf(call.session)), check));
+      yield* andThen(this.#use(call, functionsKey(tenantOf(call.session)), check, undefined));
       if (call.failed) return undefined;
     }
     return libraries;
@@ -215,38 +219,37 @@ export class Scripts {
     machine.libraries.delete(library);
   }
 
-  /**
-   * Executes the script or function, and replies with its return value.
-   *
-   * @param onLoaded if given, a long script is only compiled, and this replies
-   */
-  run(call: Call, of: ScriptCall, onLoaded?: () => void): Rest {
-    const { script } = of;
-    const isScript = 'sha' in script;
+  /** Executes the script or function, and replies with its return value. */
+  run(call: Call, of: ScriptCall): Rest {
     const tenant = tenantOf(call.session);
+    return this.#use(call, 'sha' in of.script ? tenant : functionsKey(tenant), this.#start, of);
+  }
+
+  /** A field, so that a call allocates no closure. */
+  readonly #start = (machine: Machine, call: Call, of: ScriptCall): Rest => {
+    const { script } = of;
+    const { sandbox, host, names } = machine;
+    const { lua } = sandbox;
+    const isScript = 'sha' in script;
     const replyStart = call.out.length;
-    return this.#use(call, isScript ? tenant : functionsKey(tenant), (machine): Rest => {
-      const { sandbox, host, names } = machine;
-      const { lua } = sandbox;
-      lua.top = 0;
-      const isToLoad = isScript
-        ? isLong(script) && !machine.functions.has(script)
-        : callbackOf(machine, script) === undefined;
-      if (isToLoad || onLoaded !== undefined || isLongRequest(call)) {
-        const load = this.#loadOf(call, machine, script);
-        return load && this.#startLong(call, machine, of, load, onLoaded);
-      }
-      const kept = isScript ? this.#functionOf(call, machine, script) : callbackOf(machine, script);
-      if (kept === undefined) return;
-      sandbox.pushHandler();
-      lua.pushKept(kept);
-      pushArguments(call, lua, of.keysStart, of.keysEnd);
-      if (isScript) sandbox.setGlobal(names.keys);
-      pushArguments(call, lua, of.keysEnd, call.count);
-      if (isScript) sandbox.setGlobal(names.argv);
-      const outcome = host.run(call, of, lua, machine.reply);
-      return this.#conclude(call, machine, script, outcome, replyStart);
-    });
+    lua.top = 0;
+    const isToLoad = isScript
+      ? isLong(script) && !machine.functions.has(script)
+      : callbackOf(machine, script) === undefined;
+    if (isToLoad || isLongRequest(call)) return this.#loadAndStart(call, machine, of);
+    const kept = isScript ? this.#functionOf(call, machine, script) : callbackOf(machine, script);
+    if (kept === undefined) return;
+    sandbox.pushHandler();
+    lua.pushKept(kept);
+    passArguments(call, sandbox, of.keysStart, of.keysEnd, isScript ? names.keys : undefined);
+    passArguments(call, sandbox, of.keysEnd, call.count, isScript ? names.argv : undefined);
+    const outcome = host.run(call, of, lua, machine.reply);
+    return this.#conclude(call, machine, script, outcome, replyStart);
+  };
+
+  #loadAndStart(call: Call, machine: Machine, of: ScriptCall, onLoaded?: () => void): Rest {
+    const load = this.#loadOf(call, machine, of.script);
+    return load && this.#startLong(call, machine, of, load, onLoaded);
   }
 
   /** How `LongStart` gets the function to call. Undefined after an error reply. */
@@ -354,7 +357,12 @@ export class Scripts {
    * Runs `work` on a machine. An exception becomes the error reply, and the machine is discarded
    * because its state is unknown.
    */
-  #use<Result>(call: Call, key: number, work: (machine: Machine) => Result): Result | undefined {
+  #use<Argument, Result>(
+    call: Call,
+    key: number,
+    work: (machine: Machine, call: Call, argument: Argument) => Result,
+    argument: Argument,
+  ): Result | undefined {
     const replyStart = call.out.length;
     let machine: Machine | undefined;
     try {
@@ -366,7 +374,7 @@ export class Scripts {
       if (machine.startUs > 0) atomic.budget.exempt(machine.startUs, !atomic.isRunning);
       machine.startUs = 0;
       machine.sandbox.begin();
-      const result = work(machine);
+      const result = work(machine, call, argument);
       if (!machine.isBusy) this.#machines.giveBack(machine);
       return result;
     } catch (error) {
@@ -473,17 +481,22 @@ function callbackOf({ libraries }: Machine, { library, name }: FoundFunction): n
   return libraries.get(library)?.callbacks.get(name);
 }
 
-function pushArguments(
+/** Pushes the arguments `[from, to)` as an array, or sets the global of this name to it. */
+function passArguments(
   { bytes, starts, ends }: Call,
-  lua: LuaMachine,
+  sandbox: Sandbox,
   from: number,
   to: number,
+  name: number | undefined,
 ): void {
-  lua.newTable(to - from);
+  const { lua } = sandbox;
+  if (name === undefined) lua.newTable(to - from);
+  else sandbox.pushGlobalArray(name, to - from);
   for (let index = from; index < to; index++) {
     lua.pushBytes(bytes, starts[index], ends[index]);
     lua.setItem(-2, index - from + 1);
   }
+  if (name !== undefined) lua.top = -2;
 }
 
 /** The error in Redis's format, with its source location. */

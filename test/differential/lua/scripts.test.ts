@@ -57,6 +57,36 @@ describe.skipIf(redisServerIsMissing())('compared with redis-server', () => {
     for (const one of both) await one.ask('HELLO', '2');
   });
 
+  test('no script sees what an earlier one has done to KEYS and ARGV', async () => {
+    const edit = fc.constantFrom(
+      ...['', 't[1] = nil', 't[2] = {}', 't[#t + 1] = "x"', 't.x = 1', 't.x = 1 t.x = nil'],
+      ...['t[9] = 1', 't[0.5] = 1', 'table.remove(t)', 'table.insert(t, 1, "x")', 'error("x")'],
+      ...['setmetatable(t, {__index = function() return "x" end})', 'setmetatable({}, t)'],
+      ...['collectgarbage()', 'collectgarbage("step")', 'for i = 1, 3000 do local _ = {i} end'],
+    );
+    const words = fc.array(fc.string({ maxLength: 60 }), { maxLength: 3 });
+    const script = fc.tuple(fc.array(edit, { maxLength: 3 }), words, words);
+    const scriptOf = (edits: string[]): string => `local seen = {}
+      for _, t in ipairs({KEYS, ARGV}) do
+        for key, value in pairs(t) do seen[#seen + 1] = {tostring(key), value} end
+        seen[#seen + 1] = {#t, type(getmetatable(t)), type(t.y)}
+        pcall(function() ${edits.join(' ')} end)
+      end
+      return seen`;
+    await fc.assert(
+      fc.asyncProperty(fc.array(script, { minLength: 20, maxLength: 40 }), async (scripts) => {
+        const requests = scripts.map(([edits, keys, args]) => [
+          ...['EVAL', scriptOf(edits), `${keys.length}`],
+          ...[...keys, ...args],
+        ]);
+        const [theirs, ours] = await Promise.all(
+          [redis, client].map((one) => one.exchange(requests)),
+        );
+        expect(ours.map(String)).toEqual(theirs.map(String));
+      }),
+    );
+  });
+
   test('Lua patterns give the same matches', async () => {
     const piece = fc.constantFrom(
       ...['a', 'b', '.', '%a', '%d', '%s', '%w', '%x', '%p', '%u', '%l', '%c', '%z', '%A', '%D'],
