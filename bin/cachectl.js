@@ -63,7 +63,12 @@ const servingFlags = serves ? ['--single-threaded-gc'] : [];
 // See `native-calls.ts`.
 if (serves) servingFlags.push('--expose-internals');
 // A request passes through many small functions, more than V8 inlines by default.
-if (servesClients) servingFlags.push('--max-inlined-bytecode-size-cumulative=2000');
+if (servesClients)
+  servingFlags.push(
+    '--max-inlined-bytecode-size-cumulative=4000',
+    '--max-inlined-bytecode-size=900',
+    '--max-inlined-bytecode-size-absolute=9000',
+  );
 /**
  * A simulated cluster is over within a second: most of its objects end before they are copied even once.
  * Its large buffers alone would have all garbage collected as often, where they do not count as part of

@@ -53,7 +53,9 @@ const LEAN = {
   flags: [
     '--single-threaded-gc',
     '--expose-internals',
-    '--max-inlined-bytecode-size-cumulative=2000',
+    '--max-inlined-bytecode-size=900',
+    '--max-inlined-bytecode-size-cumulative=4000',
+    '--max-inlined-bytecode-size-absolute=9000',
   ],
   environment: { MALLOC_ARENA_MAX: '1' },
 } as const;
