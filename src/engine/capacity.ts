@@ -44,7 +44,8 @@ export class Capacity {
     // A small write is soon repaid from its own namespace.
     const locked =
       hasLocks && bytes > DEFERRED_BYTES_MAX ? this.#crowding.lockedFor(top) : NONE_LOCKED;
-    const [ownReserved, reserved] = hasLocks ? [top.reservedBytes, this.reservedBytes] : [0, 0];
+    const ownReserved = hasLocks ? top.reservedBytes : 0;
+    const reserved = hasLocks ? this.reservedBytes : 0;
     const nodeBytesMax = this.#parts.budget.ownBytesMaxSoon;
     return (
       exceedsHeadroom(needed + ownReserved, account.bytesLimit, share) ||

@@ -24,6 +24,8 @@ export class DomainAccount {
   withheldBytes = 0;
   /** Includes the domains of child accounts. */
   readonly domains = new Set<Domain>();
+  /** The root account, which is the tenant's. */
+  readonly top: DomainAccount;
   readonly #above: DomainAccount | undefined;
   readonly #headroom = new Headroom();
   readonly #payers = new Payers(this);
@@ -32,11 +34,7 @@ export class DomainAccount {
   constructor(bytesMax = Infinity, above?: DomainAccount) {
     this.bytesMax = bytesMax;
     this.#above = above;
-  }
-
-  /** The root account, which is the tenant's. */
-  get top(): DomainAccount {
-    return this.#above?.top ?? this;
+    this.top = above?.top ?? this;
   }
 
   open(domain: Domain): void {
@@ -79,7 +77,11 @@ export class DomainAccount {
 
   /** The lowest limit of this account and its ancestors. */
   get bytesLimit(): number {
-    return Math.min(this.bytesMax, this.#above?.bytesLimit ?? Infinity);
+    let bytes = this.bytesMax;
+    // A recursive call would allocate its result.
+    for (let above = this.#above; above !== undefined; above = above.#above)
+      bytes = Math.min(bytes, above.bytesMax);
+    return bytes;
   }
 
   /** Whether `bytes` more would exceed the limit of this account or an ancestor. */

@@ -455,9 +455,9 @@ export class Engine {
     // The compiler cannot know that a ref is below 2^31. Without `| 0` it uses a double.
     if (ref === 0) ref = domain.index.find(hash, bytes, start, length, domain.number) | 0;
     if (ref < 0) ref = 0;
-    const { allocator } = this;
     // An expired key is pinned too, so that its removal counts as the request's own.
-    if (allocator.claim.isPinning && (ref > 0 || isToWrite)) allocator.pin(domain, hash, ref);
+    if (this.#host.context.claim.isPinning && (ref > 0 || isToWrite))
+      this.allocator.pin(domain, hash, ref);
     return ref > 0 && this.#isLive(domain, ref, isToWrite) ? ref : 0;
   }
 

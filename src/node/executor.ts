@@ -63,7 +63,7 @@ export class Executor {
     const { atomic, out } = node;
     const call = atomic.call ?? this.callOf(session);
     if (call.session !== session) call.session = session;
-    call.domain = session.domain;
+    if (call.domain !== session.domain) call.domain = session.domain;
     call.version = session.version;
     call.load(request);
     call.nowMs = node.nowMs;
@@ -143,8 +143,9 @@ export class Executor {
     return rest;
   }
 
-  #isAlwaysTimed({ starts, ends, count }: Call, command: Command): boolean {
-    return this.#timesAll || command.mayBeSlow || ends[count - 1] - starts[0] > LARGE_REQUEST_BYTES;
+  #isAlwaysTimed({ starts, ends, count, session }: Call, command: Command): boolean {
+    if (this.#timesAll || ends[count - 1] - starts[0] > LARGE_REQUEST_BYTES) return true;
+    return command.mayBeSlow && !(command.isExec && hasQuickTransaction(session));
   }
 
   #attempt(call: Call, run: Handler, isPart: boolean): Rest {
@@ -260,6 +261,9 @@ export class Executor {
     }
   }
 }
+
+const hasQuickTransaction = (session: Session): boolean =>
+  session.watched === undefined && transactionOf(session)?.isQuick === true;
 
 /** Whether the command has not begun, and is executed again when working memory is free. */
 const awaitsMemory = ({ session }: Call): boolean => session.blocked?.reason === 'memory';

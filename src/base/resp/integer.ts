@@ -7,6 +7,7 @@ import { MINUS, ZERO } from './characters.ts';
 
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
+const INT32_MAX = 0x7fff_ffff;
 const DIGITS_EXACT_MAX = 15;
 const DIGITS_MAX = 19;
 
@@ -54,7 +55,8 @@ export function putIntegerAtEnd(target: Uint8Array, value: number, end = target.
   let at = end;
   let rest = Math.abs(value);
   do {
-    const higher = Math.floor(rest / 10);
+    // V8 divides a 32-bit integer by a multiplication.
+    const higher = rest <= INT32_MAX ? ((rest | 0) / 10) | 0 : Math.floor(rest / 10);
     target[--at] = ZERO + (rest - higher * 10);
     rest = higher;
   } while (rest > 0);

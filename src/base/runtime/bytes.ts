@@ -131,11 +131,11 @@ export function haveSameBytes(
   count: number,
 ): boolean {
   if (count > COMPARED_WORDS_BYTES_MAX) return haveSameLongBytes(a, aStart, b, bStart, count);
-  const aView = viewOf(a);
-  const bView = viewOf(b);
   const first = aStart | 0;
   const shift = (bStart - aStart) | 0;
   if (count >= 8) {
+    const aView = viewOf(a);
+    const bView = viewOf(b);
     for (let at = (first + count - 8) | 0; at > first; at = (at - 8) | 0) {
       if (aView.getBigInt64(at, true) !== bView.getBigInt64((at + shift) | 0, true)) return false;
     }

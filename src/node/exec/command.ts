@@ -18,6 +18,10 @@ export type { KeyPositions } from '../request/request-keys.ts';
 const CHANGES = /insert|update|delete/;
 const ONLY_REMOVES = /^R[MW] (access )?delete$/;
 
+/** Reading the clock costs a fifth of a quick command, so it follows only this many of them. */
+export const QUICK_UNTIMED_MAX = 8;
+export const QUICK_BYTES_MAX = 4096;
+
 /** Hot paths read these fields, not those of `spec`, whose shape differs between commands. */
 export class Command {
   readonly spec: CommandSpec;
@@ -85,6 +89,9 @@ export class Command {
   readonly writesOtherDatabase: boolean;
   readonly extraBytesOf: CommandSpec['extraBytesOf'];
   readonly reservesExtra: boolean;
+  readonly storesResult: boolean;
+  /** Whether it changes its client's state, as `SELECT` does, or is of Pub/Sub. Its reply must arrive. */
+  readonly needsReply: boolean;
   /** Whether it has a handler and no subcommands. */
   readonly isPlain: boolean;
   calls = 0;
@@ -153,6 +160,8 @@ export class Command {
     this.writesOtherDatabase = spec.writesOtherDatabase ?? false;
     this.extraBytesOf = spec.extraBytesOf;
     this.reservesExtra = spec.reservesExtra ?? false;
+    this.storesResult = spec.storesResult ?? false;
+    this.needsReply = !(this.isOperation || this.isStateless) || spec.group === 'pubsub';
     invariant(!this.isStateless || !this.isBlocking, 'a blocking command is declared stateless');
     this.isPlain = spec.run !== undefined && spec.subcommands === undefined;
     this.subcommands = new Map(subcommands.map((command) => [command.spec.name, command]));

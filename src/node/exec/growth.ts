@@ -96,6 +96,4 @@ export function extraGrowthOf(call: Call, { extraBytesOf }: Command, sizes: Size
 /** A command that stores a result reserves that by itself. */
 export const growthOf = (call: Call, command: Command): number =>
   ownGrowthOf(call, command) +
-  (command.spec.storesResult === true || command.reservesExtra
-    ? 0
-    : extraGrowthOf(call, command, PRESENT_SIZES));
+  (command.storesResult || command.reservesExtra ? 0 : extraGrowthOf(call, command, PRESENT_SIZES));

@@ -24,6 +24,7 @@ export function resolve(call: Call, container: Command | undefined): Command | u
 }
 
 export function subcommandOf(call: Arguments, container: Command): Command | undefined {
+  if (container.isPlain) return container;
   if (container.subcommands.size === 0 || (call.count < 2 && container.run !== undefined)) {
     return container;
   }

@@ -145,7 +145,7 @@ function* needsOf(
     if (spec.measuresExtra !== undefined && writes.length > 0)
       extraBytes = yield* spec.measuresExtra(call, writes[0].size, pause);
     let result: Elements | undefined;
-    if (spec.storesResult === true && writes.length > 0) {
+    if (command.storesResult && writes.length > 0) {
       extraBytes += resultGrowthOf(call, command, sources, extraBytes);
       const measuring = { call, node, request: transaction, pause };
       if (measures) result = yield* resultOf(measuring, sources, extraBytes);
@@ -292,8 +292,7 @@ function* keyUsesOf(
 function useOf(command: Command, flags: readonly string[]): Use {
   if (flags.includes('RO') || !command.isWrite) return 'read';
   if (command.fullName === 'del' || command.fullName === 'unlink') return 'remove';
-  if (command.replacesValues || command.spec.storesResult === true || flags.includes('OW'))
-    return 'replace';
+  if (command.replacesValues || command.storesResult || flags.includes('OW')) return 'replace';
   const isInPlace = command.hasOneKey || command.fullName === 'pfmerge';
   if (isInPlace && !command.writesOtherDatabase) return 'edit';
   return flags.includes('insert') ? 'receive' : 'move';

@@ -36,7 +36,7 @@ export function runTransaction(
   }
   atomic.slot = transaction.onlySlot;
   atomic.routedSlot = transaction.commonSlot;
-  atomic.beginBudget(call.beganAtUs);
+  atomic.beginBudget(call.beganAtUs, transaction.isQuick);
   atomic.begin(true, transaction.writesOrPublishes);
   markKeyCounts(call.domain);
   if (transaction.extraBytesMax > STEP_BYTES && transaction.bytes <= STEP_BYTES)
@@ -204,11 +204,11 @@ class TransactionRun {
     const { atomic } = this.#node;
     const { memory, budget } = atomic;
     const { command } = this.#transaction;
-    const { writesOrPublishes, isWrite, isOperation, isStateless, spec } = command;
+    const { writesOrPublishes, isWrite, needsReply } = command;
     if (command.isOfScripting && !command.isScript) atomic.hasUsedCode = true;
     if (this.#call.failed) memory.partFailed();
     else if (writesOrPublishes && !isWrite) budget.noteEffect();
-    this.#isDiscardable &&= (isOperation || isStateless) && spec.group !== 'pubsub';
+    this.#isDiscardable &&= !needsReply;
     this.#limitReply();
   }
 

@@ -3,7 +3,7 @@ import { REPLIES, writeEncoded } from '../../base/resp/index.ts';
 import { freeNow, invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { OpenTransaction, SessionState } from '../connection/session-state.ts';
 import type { Call } from './call.ts';
-import type { Command } from './command.ts';
+import { QUICK_BYTES_MAX, QUICK_UNTIMED_MAX, type Command } from './command.ts';
 import { ERRORS } from './errors.ts';
 import type { RequestArguments } from '../request/request.ts';
 import { extraGrowthOf, ownGrowthOf, UNKNOWN_SIZES } from './growth.ts';
@@ -56,6 +56,8 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   /** The most that they can add beyond that, whatever the data. */
   extraBytesMax = 0;
   hasScripts = false;
+  /** Whether it has only a few quick commands, so that `EXEC` is one too, and is not always timed. */
+  isQuick = true;
   /** Whether one of its commands, such as `DBSIZE`, is on all keys. */
   isOnAllKeys = false;
   slot = NO_SLOT;
@@ -131,6 +133,8 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     this.#commands[this.count] = command;
     this.#slots[this.count] = slot;
     this.#firsts[++this.count] = first + count;
+    this.isQuick &&=
+      command.isQuick && this.count <= QUICK_UNTIMED_MAX && this.#out.length <= QUICK_BYTES_MAX;
     this.#note(command, slotOf(call, command));
     if (!command.hasOneKey && call.session.origin.routesItself)
       this.#noteFurtherSlots(call, command);
@@ -215,8 +219,7 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     this.isBroken = this.isAcrossSlots = this.writesOrPublishes = this.deniesOom = false;
     this.hasOperations = this.hasScripts = this.isOnAllKeys = this.#hasKeylessScript = false;
     this.growthBytes = this.growthBytesMax = this.extraBytesMax = 0;
-    this.isStateless = true;
-    this.isOnKeys = true;
+    this.isStateless = this.isOnKeys = this.isQuick = true;
     this.commonSlot = NO_SLOT;
     this.#lastWrite = -1;
     this.unknownCommand = this.quotaRefusal = undefined;

@@ -18,10 +18,12 @@ export class CommandTimes {
   readonly #exact = new LatencyHistogram();
   #sampledUs = 0;
   #exactUs = 0;
+  /** The count of `#exact` modulo `CALLS_PER_SAMPLE`, which every call reads. */
+  #phase = 0;
 
   /** Whether to time the ordinary call that follows this many calls. */
   isSampleDue(calls: number): boolean {
-    return ((calls - this.#exact.count) & (CALLS_PER_SAMPLE - 1)) === 0;
+    return (calls & (CALLS_PER_SAMPLE - 1)) === this.#phase;
   }
 
   add(durationUs: number, isSample: boolean): void {
@@ -31,6 +33,7 @@ export class CommandTimes {
     } else {
       this.#exact.add(durationUs);
       this.#exactUs += durationUs;
+      this.#phase = (this.#phase + 1) & (CALLS_PER_SAMPLE - 1);
     }
   }
 
@@ -55,6 +58,6 @@ export class CommandTimes {
   reset(): void {
     this.#sampled.reset();
     this.#exact.reset();
-    this.#sampledUs = this.#exactUs = 0;
+    this.#sampledUs = this.#exactUs = this.#phase = 0;
   }
 }
