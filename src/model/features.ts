@@ -83,6 +83,8 @@ const INTRODUCED_IN = Object.freeze({
   longScanMarks: 4,
   /** Nodes announce their shutdown, and the leader plans their handovers. */
   shutdownNotices: 4,
+  /** A shard records that it has had more replicas than configured: see `replicasPeak`. */
+  replicaPeaks: 4,
 });
 
 /** The first version that has the feature. */

@@ -27,6 +27,11 @@ export const shardSchema = z.strictObject({
   replicas: z.array(nodeIdSchema),
   /** Followers that may not be promoted yet. */
   learners: z.array(nodeIdSchema),
+  /**
+   * The most replicas that it has had at once, including those that a move was dropping, if that
+   * exceeds the configured number. It falls once the remaining ones have the others' writes.
+   */
+  replicasPeak: z.int().min(1).optional(),
   /** The epoch in which the primary or the slot range last changed. */
   epoch: epochSchema,
   /** The epoch in which it last restarted empty. Copies from before must not be used again. */
@@ -136,7 +141,7 @@ export function epochRegression(before: ShardMap | undefined, next: ShardMap): s
 
 /** What a change to one shard may touch. */
 export type ShardChange = Pick<Shard, 'id'> &
-  Partial<Pick<Shard, 'primary' | 'replicas' | 'learners' | 'emptyAt' | 'handedOver' | 'resumed'>>;
+  Partial<Omit<Shard, 'slotFirst' | 'slotLast' | 'epoch' | 'split'>>;
 
 /**
  * Returns the map of the next epoch, with these shards changed. A shard whose primary changes gets

@@ -1,6 +1,6 @@
 /**
- * For each under-replicated shard, the offset after which only its current replicas acknowledged
- * writes.
+ * For each shard that has vacancies or learners, the offset after which only its current replicas
+ * acknowledged writes.
  *
  * A write may have been acknowledged by a replica that the shard has since lost, so the remaining
  * ones prove nothing about it. A copy that has reached the baseline has all such writes. Baselines
@@ -51,8 +51,9 @@ export class Baselines {
     const before = this.#byShard;
     this.#byShard = new Map();
     this.#seen = { map, replicas: replicasWanted };
-    for (const { id, epoch, replicas } of map.shards) {
-      if (replicas.length === 0 || replicas.length >= replicasWanted) continue;
+    for (const { id, epoch, replicas, learners, replicasPeak = 0 } of map.shards) {
+      const isFull = replicas.length >= Math.max(replicasWanted, replicasPeak);
+      if (isFull && learners.length === 0) continue;
       const membership = [epoch, replicasWanted, ...replicas].join();
       const known = before.get(id);
       const fresh = { membership, mapEpoch: map.epoch, offset: undefined };

@@ -3,7 +3,9 @@
  * acknowledged. docs/durability.md states the rule. Pure.
  *
  * Each such write is on W replicas, so it is on a reachable one if fewer than W are missing. The
- * most up-to-date reachable copy then has them all. Dead and former replicas count as missing.
+ * most up-to-date reachable copy then has them all. Dead replicas count as missing, and so do the
+ * vacancies that former ones have left, until a copy has reached the shard's baseline. Moves keep
+ * vacancies visible: see `moves/replica-peaks.ts`.
  */
 import {
   changedTenant,
@@ -50,6 +52,13 @@ export class Proofs {
     return [...shard.replicas, ...shard.learners.filter((node) => leaving.has(node))];
   }
 
+  /** How many former replicas may have acknowledged writes that the present ones lack. */
+  vacancies(shard: Shard): number {
+    const { replicas, replicasPeak = 0 } = shard;
+    const belowPeak = replicasPeak - this.acknowledgers(shard).length;
+    return Math.max(0, this.#replicasWanted - replicas.length, belowPeak);
+  }
+
   /** @param positionOf the position of a node's copy; undefined if the node is unreachable */
   isProven(shard: Shard, positionOf: (node: NodeId) => ShardPosition | undefined): boolean {
     const acknowledgers = this.acknowledgers(shard);
@@ -61,7 +70,7 @@ export class Proofs {
     const isPastBaseline = positions.some(
       ({ epoch, offset }) => epoch === shard.epoch && offset >= baseline,
     );
-    const vacant = isPastBaseline ? 0 : Math.max(0, this.#replicasWanted - shard.replicas.length);
+    const vacant = isPastBaseline ? 0 : this.vacancies(shard);
     return acknowledgers.length - positions.length + vacant <= this.#missingAllowed;
   }
 

@@ -33,6 +33,7 @@ function viewOf(
     unreachedMs: () => 0,
     reportOf: (node) => reports.get(node),
     leftAt: { epoch: EPOCH, offset: 100 },
+    hasVacancy: () => false,
     answerOf: () => undefined,
     mayCopy: () => true,
     maySwitch: () => true,

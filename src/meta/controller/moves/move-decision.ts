@@ -59,10 +59,12 @@ export interface MoveView {
   /** The node's report on its copy. For the target, only a report from after it joined. */
   reportOf(node: NodeId): ShardReport | undefined;
   /**
-   * A position of the current primary after which it no longer counted the source's
-   * acknowledgements. Undefined if it may still count them.
+   * The shard's baseline: a position of the primary after which only the current replicas counted.
+   * Undefined while it may still count former ones.
    */
   readonly leftAt: StreamPosition | undefined;
+  /** Whether a new replica would take the place of one that the shard has lost. */
+  hasVacancy(): boolean;
   /** The node's answer to this move's freeze or seal. */
   answerOf(node: NodeId): ShardPosition | undefined;
   /** Whether the concurrency limits allow the move to start copying, or switching. */
@@ -74,7 +76,7 @@ export interface MoveView {
   readonly sinceFailureMs: number | undefined;
 }
 
-export type StreamPosition = Pick<ShardPosition, 'epoch' | 'offset'>;
+type StreamPosition = Pick<ShardPosition, 'epoch' | 'offset'>;
 
 export type MoveDecision =
   | { readonly kind: 'wait'; readonly pushes?: readonly NodePush[] }
@@ -223,6 +225,8 @@ function copy(move: Move, view: MoveView): MoveDecision {
   if (changesPrimary(move, view)) {
     return mayBeginSwitch(to, view) ? { kind: 'step', phase: 'switching' } : WAIT;
   }
+  // Filling a vacancy tells a failover that the former replica's writes are accounted for.
+  if (view.hasVacancy() && report.offset < (view.leftAt?.offset ?? Infinity)) return WAIT;
   const { replicas } = replicaSetAfter(shard, move);
   const learners = shard.learners.filter((node) => node !== to);
   return leave(move, view, { replicas: [...replicas], learners });

@@ -24,6 +24,7 @@ import {
 } from '../../../model/index.ts';
 import { invariant } from '../../../base/runtime/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
+import { Proofs } from '../failover/index.ts';
 import { areTogether, JointHandover } from './joint-handover.ts';
 import {
   Change,
@@ -33,12 +34,8 @@ import {
   type LoopTime,
   type NodePush,
 } from '../../change/index.ts';
-import {
-  decideMove,
-  type MoveDecision,
-  type MoveView,
-  type StreamPosition,
-} from './move-decision.ts';
+import { decideMove, type MoveDecision, type MoveView } from './move-decision.ts';
+import { peakAfter, settledPeak } from './replica-peaks.ts';
 import { isEndangered } from './shutdowns.ts';
 import type { ControllerRules } from '../../rules.ts';
 
@@ -97,8 +94,6 @@ interface Memory {
   revision: number;
   sinceUs: number;
   failedAtUs: number | undefined;
-  /** The current primary's position in its first heartbeat that no longer counts the source. */
-  leftAt: StreamPosition | undefined;
 }
 
 export class MoveLoop implements ControllerLoop {
@@ -173,14 +168,10 @@ export class MoveLoop implements ControllerLoop {
       const revision = state.revisionOf(METADATA_KEYS.move(id));
       const memory = this.#memories.get(id);
       if (memory === undefined) {
-        const unknown = { failedAtUs: undefined, leftAt: undefined };
-        this.#memories.set(id, { revision, sinceUs: nowUs, ...unknown });
+        this.#memories.set(id, { revision, sinceUs: nowUs, failedAtUs: undefined });
       } else if (memory.revision !== revision) {
         memory.revision = revision;
         memory.sinceUs = nowUs;
-        memory.leftAt = undefined;
-      } else {
-        memory.leftAt = leftAt(fleet, move, memory.leftAt);
       }
     }
     for (const [what, sentAtUs] of this.#sentAtUs) {
@@ -193,6 +184,7 @@ export class MoveLoop implements ControllerLoop {
     const { id, to, joinsAt } = move;
     const moveRevision = state.revisionOf(METADATA_KEYS.move(id));
     const memory = this.#memories.get(id);
+    const baseline = fleet.baselines.of(shard);
     const isUrgent = isEndangered(fleet, shard);
     const batch = (): Iterable<Move> => (isUrgent ? [] : state.moves.values());
     const sinceFailureUs = memory?.failedAtUs === undefined ? undefined : nowUs - memory.failedAtUs;
@@ -216,7 +208,8 @@ export class MoveLoop implements ControllerLoop {
           shard.primary === null ? 0 : fleet.cutMs(node, shard.primary),
         ),
       reportOf: (node) => fleet.copyOf(node, shard.id, node === to ? joinsAt : undefined),
-      leftAt: memory?.leftAt,
+      leftAt: baseline === undefined ? undefined : { epoch: shard.epoch, offset: baseline },
+      hasVacancy: () => new Proofs(fleet, this.#rules).vacancies(shard) > 0,
       answerOf: (node) =>
         fleet
           .answersTo(moveRevision)
@@ -313,14 +306,16 @@ export class MoveLoop implements ControllerLoop {
     { nowUs, wallMs }: LoopTime,
   ): Change | undefined {
     const { state } = fleet;
-    const strays = strayLearners(state.map.shards, first);
-    if (taken.length === 0 && strays.length === 0) return undefined;
+    const leftovers = state.map.shards.flatMap((shard) =>
+      first.has(shard.id) ? [] : (cleanUp(fleet, shard) ?? []),
+    );
+    if (taken.length === 0 && leftovers.length === 0) return undefined;
     const change = new Change(state, wallMs);
     change.dependsOn(METADATA_KEYS.epoch);
     const shardChanges = [
-      ...strays,
+      ...leftovers,
       ...taken.flatMap(({ shard, step }): ShardChange[] =>
-        step.change === undefined ? [] : [{ id: shard.id, ...step.change }],
+        step.change === undefined ? [] : [changeOf(fleet, shard, step)],
       ),
     ];
     const { epoch } =
@@ -462,23 +457,18 @@ function count(counts: Map<NodeId, number>, node: NodeId): void {
   counts.set(node, (counts.get(node) ?? 0) + 1);
 }
 
-/** Computes `MoveView.leftAt`. Keeps the earlier result `found` while the epoch is unchanged. */
-function leftAt(
-  fleet: Fleet,
-  { shard: id, leavesAt }: Move,
-  found: StreamPosition | undefined,
-): StreamPosition | undefined {
-  const { primary, epoch } = fleet.state.map.shards[id];
-  if (leavesAt === undefined || primary === null || found?.epoch === epoch) return found;
-  const report = fleet.copyOf(primary, id, leavesAt);
-  if (report?.role !== 'primary' || report.epoch !== epoch) return undefined;
-  return { epoch, offset: report.offset };
+function changeOf(fleet: Fleet, shard: Shard, { change, leavesAt }: Step): ShardChange {
+  const after = { ...shard, ...change };
+  const replicasPeak = peakAfter(fleet, shard, after, leavesAt !== undefined);
+  return { id: shard.id, ...change, ...(replicasPeak !== shard.replicasPeak && { replicasPeak }) };
 }
 
-/** Removes the learners of shards without an open move, which aborted moves leave behind. */
-function strayLearners(shards: readonly Shard[], first: ReadonlyMap<ShardId, Move>): ShardChange[] {
-  const strays = shards.filter(({ id, learners }) => learners.length > 0 && !first.has(id));
-  return strays.map(({ id }) => ({ id, learners: [] }));
+/** Removes what ended moves have left behind: learners, and a peak that is no longer needed. */
+function cleanUp(fleet: Fleet, shard: Shard): ShardChange | undefined {
+  const { id, learners } = shard;
+  if (learners.length > 0) return { id, learners: [] };
+  const replicasPeak = settledPeak(fleet, shard);
+  return replicasPeak === shard.replicasPeak ? undefined : { id, replicasPeak };
 }
 
 function eventsOf(fleet: Fleet, move: Move, step: Step): NewEvent[] {
