@@ -231,9 +231,10 @@ export class AtomicExecution {
   }
 
   #checkRefusal(call: Call, command: Command, replyStart: number): void {
-    this.wasRefused = call.failed && isRefusal(call.out.bytes, replyStart);
+    if (!call.failed) return void (this.wasRefused = false);
+    this.wasRefused = isRefusal(call.out.bytes, replyStart);
     this.isCutShort ||= this.wasRefused && command.isWrite;
-    if (call.failed && command.isWrite && lacksWorkingMemory(call.out.bytes, replyStart))
+    if (command.isWrite && lacksWorkingMemory(call.out.bytes, replyStart))
       this.claim.headroomFailures++;
   }
 

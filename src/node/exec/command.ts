@@ -22,6 +22,18 @@ const ONLY_REMOVES = /^R[MW] (access )?delete$/;
 export const QUICK_UNTIMED_MAX = 8;
 export const QUICK_BYTES_MAX = 4096;
 
+/** What a transaction notes of its commands. As bits, they cost a fraction of as many booleans. */
+export const TRAIT = Object.freeze({
+  operation: 1,
+  writesOrPublishes: 2,
+  script: 4,
+  onAllKeys: 8,
+  deniesOom: 16,
+  stateful: 32,
+  blocking: 64,
+  slow: 128,
+});
+
 /** Hot paths read these fields, not those of `spec`, whose shape differs between commands. */
 export class Command {
   readonly spec: CommandSpec;
@@ -94,6 +106,8 @@ export class Command {
   readonly needsReply: boolean;
   /** Whether it has a handler and no subcommands. */
   readonly isPlain: boolean;
+  /** Bits of `TRAIT`. */
+  readonly traits: number;
   calls = 0;
   rejected = 0;
   failed = 0;
@@ -163,6 +177,7 @@ export class Command {
     this.storesResult = spec.storesResult ?? false;
     this.needsReply = !(this.isOperation || this.isStateless) || spec.group === 'pubsub';
     invariant(!this.isStateless || !this.isBlocking, 'a blocking command is declared stateless');
+    this.traits = traitsOf(this);
     this.isPlain = spec.run !== undefined && spec.subcommands === undefined;
     this.subcommands = new Map(subcommands.map((command) => [command.spec.name, command]));
   }
@@ -203,6 +218,16 @@ export class Command {
     this.times.reset();
   }
 }
+
+const traitsOf = (command: Command): number =>
+  (command.isOperation ? TRAIT.operation : 0) |
+  (command.writesOrPublishes ? TRAIT.writesOrPublishes : 0) |
+  (command.isScript ? TRAIT.script : 0) |
+  (command.isOnAllKeys ? TRAIT.onAllKeys : 0) |
+  (command.deniesOom ? TRAIT.deniesOom : 0) |
+  (command.isBlocking ? TRAIT.blocking : 0) |
+  (command.isBlocking || command.isStateless ? 0 : TRAIT.stateful) |
+  (command.isQuick ? 0 : TRAIT.slow);
 
 function isOfConnection({ group, flags, keys }: CommandSpec): boolean {
   const isOfGroup = group === 'connection' || group === 'transactions';

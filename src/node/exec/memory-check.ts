@@ -110,7 +110,7 @@ export class MemoryCheck {
     const claim = this.#claim;
     if (!isPart) return claim.end();
     claim.command = undefined;
-    claim.isSettled ||= this.#state === 'admitted';
+    if (this.#state === 'admitted') claim.isSettled = true;
   }
 
   #isExempt(call: Call, command: Command): boolean {

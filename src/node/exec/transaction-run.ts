@@ -178,7 +178,7 @@ class TransactionRun {
     const call = this.#call;
     const { atomic } = this.#node;
     this.#lastStart = call.out.length;
-    this.#overrun ??= atomic.abortedWith;
+    if (atomic.abortedWith !== undefined) this.#overrun ??= atomic.abortedWith;
     const refusal =
       this.#overrun ?? atomic.exceeded ?? (atomic.isOutOfMemory ? ERRORS.outOfMemory : undefined);
     if (refusal !== undefined && !atomic.budget.hasWritten) {
@@ -208,7 +208,7 @@ class TransactionRun {
     if (command.isOfScripting && !command.isScript) atomic.hasUsedCode = true;
     if (this.#call.failed) memory.partFailed();
     else if (writesOrPublishes && !isWrite) budget.noteEffect();
-    this.#isDiscardable &&= !needsReply;
+    if (needsReply) this.#isDiscardable = false;
     this.#limitReply();
   }
 

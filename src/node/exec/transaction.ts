@@ -3,7 +3,7 @@ import { REPLIES, writeEncoded } from '../../base/resp/index.ts';
 import { freeNow, invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { OpenTransaction, SessionState } from '../connection/session-state.ts';
 import type { Call } from './call.ts';
-import { QUICK_BYTES_MAX, QUICK_UNTIMED_MAX, type Command } from './command.ts';
+import { QUICK_BYTES_MAX, QUICK_UNTIMED_MAX, TRAIT, type Command } from './command.ts';
 import { ERRORS } from './errors.ts';
 import type { RequestArguments } from '../request/request.ts';
 import { extraGrowthOf, ownGrowthOf, UNKNOWN_SIZES } from './growth.ts';
@@ -40,26 +40,13 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   isAcrossSlots = false;
   /** The slots of a proxy's commands, besides those of their first keys. */
   furtherSlots: Set<number> | undefined;
-  hasOperations = false;
   /** A representative command for routing: a write if there is one, else one with keys. */
   typical: Command | undefined;
-  writesOrPublishes = false;
-  /** Whether all its commands are stateless; see `CommandSpec`. */
-  isStateless = true;
-  /** The same, but also allowing blocking commands, which do not block in a transaction. */
-  isOnKeys = true;
-  /** Whether any of its commands is refused when memory is full. */
-  deniesOom = false;
   /** The memory that its commands' arguments are expected to add: in total, and the most for one of them. */
   growthBytes = 0;
   growthBytesMax = 0;
   /** The most that they can add beyond that, whatever the data. */
   extraBytesMax = 0;
-  hasScripts = false;
-  /** Whether it has only a few quick commands, so that `EXEC` is one too, and is not always timed. */
-  isQuick = true;
-  /** Whether one of its commands, such as `DBSIZE`, is on all keys. */
-  isOnAllKeys = false;
   slot = NO_SLOT;
   argumentCount = 0;
   starts = new Int32Array(ARGUMENTS_INITIAL);
@@ -77,6 +64,8 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   /** Where each argument begins and ends. */
   #places = new Int32Array(ARGUMENTS_INITIAL * 2);
   #command: Command | undefined;
+  /** Those of any of its commands. */
+  #traits = 0;
   #lastWrite = -1;
   #hasKeylessScript = false;
   readonly #isInCluster: boolean;
@@ -88,6 +77,44 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   get bytes(): number {
     const own = this.count * REQUEST_BYTES + this.#firsts[this.count] * ARGUMENT_BYTES;
     return own + this.#fullBytes + this.#out.bytes.length;
+  }
+
+  get hasOperations(): boolean {
+    return (this.#traits & TRAIT.operation) !== 0;
+  }
+
+  get writesOrPublishes(): boolean {
+    return (this.#traits & TRAIT.writesOrPublishes) !== 0;
+  }
+
+  get hasScripts(): boolean {
+    return (this.#traits & TRAIT.script) !== 0;
+  }
+
+  /** Whether one of its commands, such as `DBSIZE`, is on all keys. */
+  get isOnAllKeys(): boolean {
+    return (this.#traits & TRAIT.onAllKeys) !== 0;
+  }
+
+  /** Whether any of its commands is refused when memory is full. */
+  get deniesOom(): boolean {
+    return (this.#traits & TRAIT.deniesOom) !== 0;
+  }
+
+  /** Whether all its commands are stateless; see `CommandSpec`. */
+  get isStateless(): boolean {
+    return (this.#traits & (TRAIT.stateful | TRAIT.blocking)) === 0;
+  }
+
+  /** The same, but also allowing blocking commands, which do not block in a transaction. */
+  get isOnKeys(): boolean {
+    return (this.#traits & TRAIT.stateful) === 0;
+  }
+
+  /** Whether it has only a few quick commands, so that `EXEC` is one too, and is not always timed. */
+  get isQuick(): boolean {
+    const isShort = this.count <= QUICK_UNTIMED_MAX && this.#out.length <= QUICK_BYTES_MAX;
+    return isShort && (this.#traits & TRAIT.slow) === 0 && this.#fullBytes === 0;
   }
 
   /** The only slot that it can use; undefined if it may use any. */
@@ -133,8 +160,6 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     this.#commands[this.count] = command;
     this.#slots[this.count] = slot;
     this.#firsts[++this.count] = first + count;
-    this.isQuick &&=
-      command.isQuick && this.count <= QUICK_UNTIMED_MAX && this.#out.length <= QUICK_BYTES_MAX;
     this.#note(command, slotOf(call, command));
     if (!command.hasOneKey && call.session.origin.routesItself)
       this.#noteFurtherSlots(call, command);
@@ -160,14 +185,8 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   }
 
   #note(command: Command, slot: number): void {
-    this.hasOperations ||= command.isOperation;
-    this.writesOrPublishes ||= command.writesOrPublishes;
-    this.hasScripts ||= command.isScript;
-    this.isOnAllKeys ||= command.isOnAllKeys;
-    this.deniesOom ||= command.deniesOom;
-    this.#hasKeylessScript ||= command.isScript && slot === NO_SLOT;
-    this.isStateless &&= command.isStateless;
-    this.isOnKeys &&= command.isStateless || command.isBlocking;
+    this.#traits |= command.traits;
+    if (slot === NO_SLOT && command.isScript) this.#hasKeylessScript = true;
     if (slot !== NO_SLOT) {
       if (this.commonSlot === NO_SLOT) this.commonSlot = slot;
       else if (this.commonSlot !== slot) this.isAcrossSlots = true;
@@ -216,10 +235,8 @@ export class Transaction implements OpenTransaction, QueuedRequest {
 
   /** Resets one that has a single buffer, and keeps that. */
   clear(): void {
-    this.isBroken = this.isAcrossSlots = this.writesOrPublishes = this.deniesOom = false;
-    this.hasOperations = this.hasScripts = this.isOnAllKeys = this.#hasKeylessScript = false;
-    this.growthBytes = this.growthBytesMax = this.extraBytesMax = 0;
-    this.isStateless = this.isOnKeys = this.isQuick = true;
+    this.isBroken = this.isAcrossSlots = this.#hasKeylessScript = false;
+    this.growthBytes = this.growthBytesMax = this.extraBytesMax = this.#traits = 0;
     this.commonSlot = NO_SLOT;
     this.#lastWrite = -1;
     this.unknownCommand = this.quotaRefusal = undefined;
