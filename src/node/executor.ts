@@ -190,7 +190,7 @@ export class Executor {
     }
     if (!atomic.hasParts) {
       // The generator reads the arguments in later turns.
-      call.load(call.keepForExecution());
+      call.load(call.keepPacked() ?? call.keepForExecution());
       atomic.slot = slotOf(call, node.cluster?.routing);
       atomic.beginBudget();
       atomic.join();

@@ -7,6 +7,12 @@ const TEXT_LOOP_MAX = 12;
 const decodedBytes = withView(new Uint8Array(256));
 const decoded = Buffer.from(decodedBytes.buffer);
 
+/** Short requests are copied into a shared block, since a new array with a view takes a microsecond. */
+const BLOCK_BYTES = 8192;
+const PACKED_BYTES_MAX = 512;
+let block = withView(new Uint8Array(BLOCK_BYTES));
+let blockUsed = 0;
+
 /** No command, option or parameter has a longer name. */
 export const WORD_BYTES_MAX = 256;
 
@@ -61,6 +67,25 @@ export class Arguments {
       argumentBytes: bytes.slice(first, ends[count - 1]),
       starts: shifted(starts, count, first),
       ends: shifted(ends, count, first),
+      argumentCount: count,
+    };
+  }
+
+  /** Like `keep`, for a copy that is likely to be dropped soon. Undefined if the request is not short. */
+  keepPacked(): RequestArguments | undefined {
+    const { bytes, starts, ends, count } = this;
+    const length = ends[count - 1] - starts[0];
+    if (length > PACKED_BYTES_MAX) return undefined;
+    // A block is never overwritten, because a long reply may still use its arguments.
+    if (blockUsed + length > BLOCK_BYTES)
+      [block, blockUsed] = [withView(new Uint8Array(BLOCK_BYTES)), 0];
+    copyBytes(bytes, starts[0], block, blockUsed, length);
+    const shift = starts[0] - blockUsed;
+    blockUsed += length;
+    return {
+      argumentBytes: block,
+      starts: shifted(starts, count, shift),
+      ends: shifted(ends, count, shift),
       argumentCount: count,
     };
   }
