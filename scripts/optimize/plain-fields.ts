@@ -24,7 +24,7 @@ import { edited, parse, type Edit } from './edits.ts';
 const DOUBLES = new RegExp(
   [
     /(Us|Ms)(Max|Before)?$/,
-    /\.(bytes(Read|Sent|Written|Moved|Resident|Live|Reserved)?|(payload|capacity)Bytes)$/,
+    /\.(bytes(Added|Read|Sent|Written|Moved|Resident|Live|Reserved)?|(payload|capacity)Bytes)$/,
     /\.(hits|misses|operations|changes|sampleBelow)$/,
     /^(Ghost|Miniature|NodeStats|LatencyHistogram)\./,
   ]

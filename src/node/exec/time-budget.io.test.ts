@@ -73,6 +73,20 @@ test('a transaction of quick commands has a time budget too', () => {
   expect(reply.slice(0, 200)).toMatch(/^-EXECABORT .* 100 ms \(script-timeout\)/);
 });
 
+test('a few quick commands are timed from the first check, not from an earlier request', () => {
+  const world = new TimedWorld();
+  const value = 'v'.repeat(5000);
+  // A suspended request takes this object with it.
+  const { atomic } = world.cacheNode;
+  world.last(['SET', 'key', value]);
+  for (let round = 0; round < 3; round++) {
+    expect(world.exec(...times(3, ['GET', 'key']))).toBe(
+      `*3\r\n${`$5000\r\n${value}\r\n`.repeat(3)}`,
+    );
+  }
+  expect(world.cacheNode.atomic).toBe(atomic);
+});
+
 test('a connection command keeps its reply, and does not extend the time budget', () => {
   const world = new TimedWorld();
   const reply = world.exec(['CLIENT', 'SETNAME', 'a'], evalOf(spin(300)), ['INCR', 'key']);
