@@ -12,7 +12,7 @@
  *
  * Start with `promotion.ts`, then `proof.ts` and `receipt.ts`.
  */
-export { candidatesFor } from './candidates.ts';
+export { candidatesFor, leavingFrom } from './candidates.ts';
 export { PromotionLoop } from './promotion.ts';
 export { Proofs } from './proof.ts';
 export { emptyStart, receiptOf, RECEIPTS_PER_COMMIT, type ReceiptContext } from './receipt.ts';

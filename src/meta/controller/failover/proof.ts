@@ -32,17 +32,20 @@ export class Proofs {
   readonly #fleet: Fleet;
   readonly #rules: ControllerRules;
   readonly #replicasWanted: number;
-  readonly #missingAllowed: number;
+  #allowed: number | undefined;
 
   constructor(fleet: Fleet, rules: ControllerRules = CONTROLLER_RULES) {
     const { state } = fleet;
     this.#fleet = fleet;
     this.#rules = rules;
     this.#replicasWanted = quorumReplicasOf(state.settings);
-    const copies = this.#replicasWanted + 1;
-    this.#missingAllowed = Math.min(
-      ...Array.from(acksInUse(state), (ack) => rules.missingAllowed(ack, copies)),
-    );
+  }
+
+  /** Computed on demand, because it reads all tenants. */
+  get #missingAllowed(): number {
+    const allowedFor = (ack: Ack): number =>
+      this.#rules.missingAllowed(ack, this.#replicasWanted + 1);
+    return (this.#allowed ??= Math.min(...Array.from(acksInUse(this.#fleet.state), allowedFor)));
   }
 
   /** The nodes whose acknowledgements the primary may have counted. */

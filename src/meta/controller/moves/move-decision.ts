@@ -324,8 +324,9 @@ function drop(move: Move, view: MoveView): MoveDecision {
       ? back(replicas, 'the shard would be under-replicated without it')
       : WAIT;
   }
-  // The primary's handover cannot wait for a source that is down.
-  const isInTheWay = view.isShuttingDown(primary) && !view.isLive(from);
+  // The last copy of a stopping primary cannot wait for nodes that are all down.
+  const isInTheWay =
+    view.isShuttingDown(primary) && ![from, ...replicas].some((node) => view.isLive(node));
   if (isInTheWay || isReplaced(view))
     return { kind: 'step', phase: 'done', change: { learners: rest } };
   // Waiting is futile if every remaining replica is out of memory.

@@ -24,7 +24,7 @@ import {
 } from '../../../model/index.ts';
 import { invariant } from '../../../base/runtime/index.ts';
 import type { Fleet } from '../../fleet/index.ts';
-import { Proofs } from '../failover/index.ts';
+import { leavingFrom, Proofs } from '../failover/index.ts';
 import { areTogether, JointHandover } from './joint-handover.ts';
 import {
   Change,
@@ -306,12 +306,15 @@ export class MoveLoop implements ControllerLoop {
     { nowUs, wallMs }: LoopTime,
   ): Change | undefined {
     const { state } = fleet;
+    const stepping = new Set(taken.map(({ shard }) => shard.id));
     const leftovers = state.map.shards.flatMap((shard) =>
-      first.has(shard.id) ? [] : (cleanUp(fleet, shard) ?? []),
+      stepping.has(shard.id) ? [] : (cleanUp(fleet, shard, first.has(shard.id)) ?? []),
     );
     if (taken.length === 0 && leftovers.length === 0) return undefined;
     const change = new Change(state, wallMs);
     change.dependsOn(METADATA_KEYS.epoch);
+    // Peaks are relative to the number of replicas.
+    change.dependsOn(METADATA_KEYS.settings);
     const shardChanges = [
       ...leftovers,
       ...taken.flatMap(({ shard, step }): ShardChange[] =>
@@ -464,9 +467,10 @@ function changeOf(fleet: Fleet, shard: Shard, { change, leavesAt }: Step): Shard
 }
 
 /** Removes what ended moves have left behind: learners, and a peak that is no longer needed. */
-function cleanUp(fleet: Fleet, shard: Shard): ShardChange | undefined {
+function cleanUp(fleet: Fleet, shard: Shard, isMoving: boolean): ShardChange | undefined {
   const { id, learners } = shard;
-  if (learners.length > 0) return { id, learners: [] };
+  if (learners.length > 0 && !isMoving) return { id, learners: [] };
+  if (learners.length > 0 && leavingFrom(fleet.state, shard).size > 0) return undefined;
   const replicasPeak = settledPeak(fleet, shard);
   return replicasPeak === shard.replicasPeak ? undefined : { id, replicasPeak };
 }

@@ -6,7 +6,7 @@
  * write and then restarts, the shard looks fully replicated, although B may lack the write. The
  * peak of 2 shows the vacancy, also to a new leader.
  *
- * Only moves add replicas, so they raise the peak, and the many ways of losing one need not record
+ * Moves raise the peak as they add replicas, so the many ways of losing one need not record
  * anything. It falls only when enough of the remaining replicas have reached the shard's baseline.
  */
 import {
@@ -38,11 +38,15 @@ export function peakAfter(
   return peak > quorumReplicasOf(settings) ? peak : undefined;
 }
 
-/** The peak of a shard without learners: lowered if no write depends on a former replica. */
+/**
+ * The peak of a shard that no source is leaving: lowered if no write depends on a former replica. A
+ * surplus that no move has made, as after a restore, gets one here.
+ */
 export function settledPeak(fleet: Fleet, shard: Shard): number | undefined {
-  const { id, epoch, replicas, replicasPeak } = shard;
-  if (replicasPeak === undefined) return undefined;
-  const wanted = quorumReplicasOf(fleet.state.settings);
+  const { featureVersion, settings } = fleet.state;
+  const { id, epoch, replicas, replicasPeak = replicas.length } = shard;
+  const wanted = quorumReplicasOf(settings);
+  if (replicasPeak <= wanted || !hasFeature(featureVersion, 'replicaPeaks')) return undefined;
   const baseline = fleet.baselines.of(shard) ?? Infinity;
   const isComplete = (node: NodeId): boolean => {
     const report = fleet.isLive(node) ? fleet.copyOf(node, id) : undefined;

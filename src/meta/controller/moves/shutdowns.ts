@@ -54,7 +54,7 @@ export class ShutdownLoop implements ControllerLoop {
       if (to !== undefined) return { ...promotion, reason: 'switch', from: null, to };
       if (!mayCopy || fleet.isLeftToSave(shard)) return [];
       if (fleet.shuttingDownMs(primary) < COPY_AFTER_MS) return [];
-      // The primary leaves: `failover/proof.ts` would not miss a surplus replica that had counted.
+      // The primary leaves, so that the shard gets no surplus replica.
       return memory.toNewNode({ ...promotion, reason: 'repair', from: primary }) ?? [];
     });
     if (planned.length === 0) return NO_STEP;

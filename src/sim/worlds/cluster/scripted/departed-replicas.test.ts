@@ -94,6 +94,13 @@ class Run {
     return heal;
   }
 
+  stopPrimary(): void {
+    const { cluster, primary } = this;
+    cluster.simulation.step(cluster.process(primary), 'signal', () =>
+      cluster.nodes.get(primary)?.stop(() => {}),
+    );
+  }
+
   restart(name: string): void {
     this.cluster.process(name).kill();
     this.cluster.process(name).start();
@@ -131,15 +138,18 @@ const DEPARTURES: Readonly<Record<string, (run: Run) => void>> = {
     cluster.until(() => cluster.leadingPeer.fleet.isStopped(nodeIdOfName(source)));
     run.ask('node.remove', { node: source, force: true });
   },
-  'the source of a move is down when the primary shuts down': (run) => {
-    const { cluster, primary, source } = run;
+  'the source and the target are down when the primary shuts down': (run) => {
+    const { cluster, source, target } = run;
     run.moveToLaggingTarget();
     cluster.process(source).kill();
+    const heal = cluster.cutOff(target, META_PEERS);
     cluster.until(() => cluster.leadingPeer.fleet.isStopped(nodeIdOfName(source)));
-    cluster.simulation.step(cluster.process(primary), 'signal', () =>
-      cluster.nodes.get(primary)?.stop(() => {}),
-    );
+    run.stopPrimary();
     run.untilRole(source, undefined);
+    // It would otherwise leave, and cause the failover too early.
+    cluster.cutOff(run.primary, META_PEERS);
+    heal();
+    cluster.until(() => cluster.leadingPeer.fleet.isLive(nodeIdOfName(target)));
   },
   'the source of a move is promoted': (run) => {
     run.moveToLaggingTarget();
@@ -231,6 +241,38 @@ test.each(SEEDS)('a failover does not wait just after a move has ended, seed %i'
   const { ms, ...outcome } = run.failOver(true);
   expect(outcome).toEqual({ isLost: false, isAdmitted: false });
   expect(ms).toBeLessThan(3000);
+});
+
+test.each(SEEDS)('a shutdown keeps a source that alone has the last writes, seed %i', (seed) => {
+  const run = new Run(seed);
+  const { cluster, source } = run;
+  run.moveToLaggingTarget();
+  const heal = cluster.cutOff(source, META_PEERS);
+  cluster.until(() => cluster.leadingPeer.fleet.isStopped(nodeIdOfName(source)));
+  run.stopPrimary();
+  cluster.run(1500);
+  heal();
+  expect(run.failOver(false)).toMatchObject({ isLost: false, isAdmitted: false });
+});
+
+test.each(SEEDS)('a peak falls during a later move of the shard, seed %i', (seed) => {
+  const run = new Run(seed);
+  const { cluster, primary, source } = run;
+  const heal = run.moveToLaggingTarget();
+  cluster.addNode('n4');
+  cluster.run(1000);
+  const [{ id }] = cluster.leadingPeer.fleet.openMoves;
+  cluster.atLeader((peer) => peer.call('node.drain', { node: primary }, 1000, () => {}));
+  cluster.process(source).kill();
+  cluster.process(source).start();
+  const later = () => cluster.leadingPeer.fleet.openMoves.find((move) => move.id !== id);
+  cluster.stepUntil(0.25, () => later() !== undefined);
+  run.ask('move.pause', { move: later()?.id });
+  expect(cluster.shardOf(KEY)).toHaveProperty('replicasPeak');
+  heal();
+  cluster.run(5000);
+  expect(later()).toBeDefined();
+  expect(cluster.shardOf(KEY).replicasPeak).toBeUndefined();
 });
 
 test('no peak is stored while an older release may have to read the shard', () => {
