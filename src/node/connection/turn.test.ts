@@ -79,3 +79,16 @@ test('turns stay short between the requests of a quiet tenant, however many turn
   }
   expect(longestTurn(world, FLOOD)).toBeLessThan(150);
 });
+
+test.each([
+  ['queued commands', [['MULTI'], ...FLOOD.slice(0, 1500)]],
+  ['short transactions', FLOOD.slice(0, 500).flatMap((get) => [['MULTI'], get, ['EXEC']])],
+])('%s end a turn on a node with one tenant too', (_, flood) => {
+  const world = new NodeWorld({ tickUs: TICK_US });
+  const { clock } = world.cacheNode.runtime;
+  const { stats } = world.cacheNode;
+  const [read, first] = [clock.monotonicUs.bind(clock), stats.commands];
+  // Each request takes 200 µs, so a turn has time for 50.
+  vi.spyOn(clock, 'monotonicUs').mockImplementation(() => read() + 200 * (stats.commands - first));
+  expect(longestTurn(world, flood)).toBeLessThanOrEqual(100);
+});

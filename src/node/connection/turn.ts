@@ -46,6 +46,8 @@ const QUIET_US = 250_000;
  * executed, queued, refused or forwarded.
  */
 const UNTIMED_MAX = 8;
+/** The same in other turns, since a command that is usually quick can take a millisecond. */
+const UNSHARED_UNTIMED_MAX = 32;
 /** A longer send was probably preempted. */
 const SEND_US_MAX = 30;
 /** For how many turns the node counts as shared after input from another tenant. */
@@ -239,7 +241,8 @@ export class Turn {
 
   /** Call before executing a request. */
   requestCame(): void {
-    if (this.#sharedTurns > 0 && ++this.#untimed === UNTIMED_MAX) this.#checkTime();
+    if (++this.#untimed >= (this.#sharedTurns > 0 ? UNTIMED_MAX : UNSHARED_UNTIMED_MAX))
+      this.#checkTime();
     this.#lookAhead.requestCame();
   }
 
