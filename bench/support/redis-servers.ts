@@ -1,7 +1,7 @@
 /** The servers of a comparison, all on the same core, filled with the same keys. */
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
+import { readFile, realpath } from 'node:fs/promises';
 import { cpus, release } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -37,7 +37,7 @@ export async function startNode(name: string, ...flags: readonly string[]): Prom
 
 /** Builds another checkout, and returns its package's folder. Its sources would run more slowly. */
 export async function packageOf(checkout: string): Promise<string> {
-  const builder = pathToFileURL(resolve(checkout, 'scripts/test-program.ts')).href;
+  const builder = pathToFileURL(await realpath(join(checkout, 'scripts/test-program.ts'))).href;
   const code = `await (await import(${JSON.stringify(builder)})).setup()`;
   await promisify(execFile)(process.execPath, ['--input-type=module', '-e', code], {
     cwd: checkout,
