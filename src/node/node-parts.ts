@@ -99,7 +99,7 @@ export interface NodeParts {
   readonly clientMemory: ClientMemory;
   readonly pause: Pause;
   readonly blocked: BlockedClients<Session>;
-  readonly turn: Pick<Turn, 'afterReplies'>;
+  readonly turn: Pick<Turn, 'afterReplies' | 'checkNext'>;
 
   readonly tracking: Tracking;
   readonly watches: Watches;

@@ -73,6 +73,7 @@ export const CONDITIONAL_COMMANDS: readonly NodeCommand[] = [
     since: '8.4.0',
     complexity: 'O(1), or O(N) with N the length of the value for a digest',
     syntax: 'key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]',
+    mayBeSlow: true,
     run: delex,
   },
   {

@@ -104,6 +104,8 @@ function* setLong(
 
 function setWith(call: Call, node: NodeParts, options: ValueOptions, deadlineMs: number): Rest {
   const { condition } = options;
+  // The digest of a large value takes milliseconds.
+  if (condition !== undefined) node.turn.checkNext();
   const old = options.repliesOld ? call.string(call.read(1)) : call.find(1);
   const isMet =
     condition === undefined ? !isPrevented(options, old !== 0) : holds(call, old, condition);

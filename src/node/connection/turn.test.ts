@@ -80,15 +80,22 @@ test('turns stay short between the requests of a quiet tenant, however many turn
   expect(longestTurn(world, FLOOD)).toBeLessThan(150);
 });
 
+const DIGEST = '0123456789abcdef';
+const inTransactions = (request: string[]): string[][] =>
+  Array.from({ length: 500 }, () => [['MULTI'], request, ['EXEC']]).flat();
+
 test.each([
-  ['queued commands', [['MULTI'], ...FLOOD.slice(0, 1500)]],
-  ['short transactions', FLOOD.slice(0, 500).flatMap((get) => [['MULTI'], get, ['EXEC']])],
-])('%s end a turn on a node with one tenant too', (_, flood) => {
+  ['queued commands', 200, 100, [['MULTI'], ...FLOOD.slice(0, 1500)]],
+  ['short transactions', 200, 100, inTransactions(['GET', 'none'])],
+  ['digests in DELEX', 2000, 12, inTransactions(['DELEX', 'key', 'IFDEQ', DIGEST]).slice(0, 90)],
+  ['digests in SET', 2000, 12, floodOf('SET', 'key', 'v', 'IFDEQ', DIGEST).slice(0, 90)],
+])('%s end a turn on a node with one tenant too', (_, requestUs, requestsMax, flood) => {
   const world = new NodeWorld({ tickUs: TICK_US });
   const { clock } = world.cacheNode.runtime;
   const { stats } = world.cacheNode;
   const [read, first] = [clock.monotonicUs.bind(clock), stats.commands];
-  // Each request takes 200 µs, so a turn has time for 50.
-  vi.spyOn(clock, 'monotonicUs').mockImplementation(() => read() + 200 * (stats.commands - first));
-  expect(longestTurn(world, flood)).toBeLessThanOrEqual(100);
+  vi.spyOn(clock, 'monotonicUs').mockImplementation(
+    () => read() + requestUs * (stats.commands - first),
+  );
+  expect(longestTurn(world, flood)).toBeLessThanOrEqual(requestsMax);
 });

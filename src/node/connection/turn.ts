@@ -246,6 +246,11 @@ export class Turn {
     this.#lookAhead.requestCame();
   }
 
+  /** Call for a request that is not timed, and may be slow. */
+  checkNext(): void {
+    this.#untimed = UNSHARED_UNTIMED_MAX;
+  }
+
   #checkTime(): void {
     this.#untimed = 0;
     const nowUs = this.#clock.monotonicUs();
