@@ -143,9 +143,8 @@ export class Executor {
     return rest;
   }
 
-  #isAlwaysTimed({ starts, ends, count, session }: Call, command: Command): boolean {
-    if (this.#timesAll || ends[count - 1] - starts[0] > LARGE_REQUEST_BYTES) return true;
-    return command.mayBeSlow && !(command.isExec && hasQuickTransaction(session));
+  #isAlwaysTimed({ starts, ends, count }: Call, command: Command): boolean {
+    return this.#timesAll || command.mayBeSlow || ends[count - 1] - starts[0] > LARGE_REQUEST_BYTES;
   }
 
   #attempt(call: Call, run: Handler, isPart: boolean): Rest {
@@ -261,9 +260,6 @@ export class Executor {
     }
   }
 }
-
-const hasQuickTransaction = (session: Session): boolean =>
-  session.watched === undefined && transactionOf(session)?.isQuick === true;
 
 /** Whether the command has not begun, and is executed again when working memory is free. */
 const awaitsMemory = ({ session }: Call): boolean => session.blocked?.reason === 'memory';

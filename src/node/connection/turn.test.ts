@@ -87,6 +87,7 @@ const inTransactions = (request: string[]): string[][] =>
 test.each([
   ['queued commands', 200, 100, [['MULTI'], ...FLOOD.slice(0, 1500)]],
   ['short transactions', 200, 100, inTransactions(['GET', 'none'])],
+  ['short transactions that are slow', 10_000, 6, inTransactions(['GET', 'none']).slice(0, 90)],
   ['digests in DELEX', 2000, 12, inTransactions(['DELEX', 'key', 'IFDEQ', DIGEST]).slice(0, 90)],
   ['digests in SET', 2000, 12, floodOf('SET', 'key', 'v', 'IFDEQ', DIGEST).slice(0, 90)],
 ])('%s end a turn on a node with one tenant too', (_, requestUs, requestsMax, flood) => {

@@ -15,7 +15,7 @@ import type { AtomicEffects } from '../replication/atomic-effects.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { Call } from './call.ts';
 import { isRefusal, lacksWorkingMemory } from './errors.ts';
-import { QUICK_BYTES_MAX, QUICK_UNTIMED_MAX, type Command } from './command.ts';
+import type { Command } from './command.ts';
 import { HeldMessages } from './held-messages.ts';
 import { Interruptions } from './interruptions.ts';
 import { MemoryCheck } from './memory-check.ts';
@@ -23,6 +23,10 @@ import { TimeBudget } from './time-budget.ts';
 import type { QueuedRequest } from './transaction.ts';
 import { STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
+
+/** Reading the clock costs a fifth of a quick command, so it follows only this many of them. */
+const QUICK_UNTIMED_MAX = 8;
+const QUICK_BYTES_MAX = 4096;
 
 export class AtomicExecution {
   readonly #node: WorkHost;
@@ -138,8 +142,8 @@ export class AtomicExecution {
   }
 
   /** The limits of a transaction or a script count from here. */
-  beginBudget(nowUs?: number, isLazy?: boolean): void {
-    this.budget.begin(nowUs, isLazy);
+  beginBudget(nowUs?: number): void {
+    this.budget.begin(nowUs);
     this.exceeded = undefined;
     this.#untimed = 0;
     this.#isInterrupted = false;

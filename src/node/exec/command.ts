@@ -18,10 +18,6 @@ export type { KeyPositions } from '../request/request-keys.ts';
 const CHANGES = /insert|update|delete/;
 const ONLY_REMOVES = /^R[MW] (access )?delete$/;
 
-/** Reading the clock costs a fifth of a quick command, so it follows only this many of them. */
-export const QUICK_UNTIMED_MAX = 8;
-export const QUICK_BYTES_MAX = 4096;
-
 /** What a transaction notes of its commands. As bits, they cost a fraction of as many booleans. */
 export const TRAIT = Object.freeze({
   operation: 1,
@@ -31,7 +27,6 @@ export const TRAIT = Object.freeze({
   deniesOom: 16,
   stateful: 32,
   blocking: 64,
-  slow: 128,
 });
 
 /** Hot paths read these fields, not those of `spec`, whose shape differs between commands. */
@@ -226,8 +221,7 @@ const traitsOf = (command: Command): number =>
   (command.isOnAllKeys ? TRAIT.onAllKeys : 0) |
   (command.deniesOom ? TRAIT.deniesOom : 0) |
   (command.isBlocking ? TRAIT.blocking : 0) |
-  (command.isBlocking || command.isStateless ? 0 : TRAIT.stateful) |
-  (command.isQuick ? 0 : TRAIT.slow);
+  (command.isBlocking || command.isStateless ? 0 : TRAIT.stateful);
 
 function isOfConnection({ group, flags, keys }: CommandSpec): boolean {
   const isOfGroup = group === 'connection' || group === 'transactions';

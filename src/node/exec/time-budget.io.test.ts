@@ -73,7 +73,7 @@ test('a transaction of quick commands has a time budget too', () => {
   expect(reply.slice(0, 200)).toMatch(/^-EXECABORT .* 100 ms \(script-timeout\)/);
 });
 
-test('a few quick commands are timed from the first check, not from an earlier request', () => {
+test('a few quick commands are not charged with the time of an earlier request', () => {
   const world = new TimedWorld();
   const value = 'v'.repeat(5000);
   // A suspended request takes this object with it.

@@ -44,7 +44,6 @@ export class TimeBudget {
   #sliceStartUs = 0;
   /** The node's count of changes at the start, less the other effects. */
   #changesAtStart = 0;
-  #isLazy = false;
   #frozenSteps = 0;
   #exemptions = 0;
   #limits: ScriptLimits | undefined;
@@ -55,22 +54,13 @@ export class TimeBudget {
     this.#node = node;
   }
 
-  /** @param isLazy whether to ignore `nowUs`, and count its time from the first check */
-  begin(nowUs = this.#node.runtime.clock.monotonicUs(), isLazy = false): void {
+  begin(nowUs = this.#node.runtime.clock.monotonicUs()): void {
     this.#limits = this.#node.scriptLimits;
     this.#exceeded = undefined;
-    this.#isLazy = isLazy;
-    if (!isLazy) this.restartTime(nowUs);
+    this.restartTime(nowUs);
     this.#changesAtStart = this.#node.changes;
     this.#frozenSteps = this.#exemptions = 0;
     this.#sliceStartUs = this.checkedAtUs = nowUs;
-  }
-
-  #check(): number {
-    const nowUs = (this.checkedAtUs = this.#node.runtime.clock.monotonicUs());
-    if (this.#isLazy) this.restartTime((this.#sliceStartUs = nowUs));
-    this.#isLazy = false;
-    return nowUs;
   }
 
   /** Counts the start of a Lua machine toward the slice, but toward no limit. */
@@ -90,15 +80,16 @@ export class TimeBudget {
 
   /** Updates `isSliceOver` after a step, and tells the meta leader if the node is busy for long. */
   countStep(): void {
-    const { cluster, requestSettings } = this.#node;
-    const nowUs = this.#check();
+    const { runtime, cluster, requestSettings } = this.#node;
+    const nowUs = runtime.clock.monotonicUs();
     if (nowUs === this.#sliceStartUs) this.#frozenSteps++;
+    this.checkedAtUs = nowUs;
     cluster?.atomicContinues(nowUs, requestSettings.scriptHardMsMax);
   }
 
   /** Until `resume`, the starting points are relative to the counters. */
   pause(): void {
-    this.#read(this.#check());
+    this.#read(this.#node.runtime.clock.monotonicUs());
     this.#startUsedUs -= this.#usedUs;
     this.#changesAtStart -= this.#node.changes;
   }
@@ -161,7 +152,8 @@ export class TimeBudget {
 
   /** Whether more CPU time than this was used since `begin`. */
   hasTaken(limitMs: number): boolean {
-    const nowUs = this.#check();
+    const nowUs = this.#node.runtime.clock.monotonicUs();
+    this.checkedAtUs = nowUs;
     const endUsedUs = this.#startUsedUs + limitMs * US_PER_MS;
     const unreadUs = nowUs - this.#readAtUs;
     if (this.#usedUs + unreadUs > endUsedUs && unreadUs > READ_AGAIN_US) this.#read(nowUs);

@@ -36,7 +36,7 @@ export function runTransaction(
   }
   atomic.slot = transaction.onlySlot;
   atomic.routedSlot = transaction.commonSlot;
-  atomic.beginBudget(call.beganAtUs, transaction.isQuick);
+  atomic.beginBudget(call.beganAtUs);
   atomic.begin(true, transaction.writesOrPublishes);
   markKeyCounts(call.domain);
   if (transaction.extraBytesMax > STEP_BYTES && transaction.bytes <= STEP_BYTES)

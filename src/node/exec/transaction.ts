@@ -3,7 +3,7 @@ import { REPLIES, writeEncoded } from '../../base/resp/index.ts';
 import { freeNow, invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { OpenTransaction, SessionState } from '../connection/session-state.ts';
 import type { Call } from './call.ts';
-import { QUICK_BYTES_MAX, QUICK_UNTIMED_MAX, TRAIT, type Command } from './command.ts';
+import { TRAIT, type Command } from './command.ts';
 import { ERRORS } from './errors.ts';
 import type { RequestArguments } from '../request/request.ts';
 import { extraGrowthOf, ownGrowthOf, UNKNOWN_SIZES } from './growth.ts';
@@ -109,12 +109,6 @@ export class Transaction implements OpenTransaction, QueuedRequest {
   /** The same, but also allowing blocking commands, which do not block in a transaction. */
   get isOnKeys(): boolean {
     return (this.#traits & TRAIT.stateful) === 0;
-  }
-
-  /** Whether it has only a few quick commands, so that `EXEC` is one too, and is not always timed. */
-  get isQuick(): boolean {
-    const isShort = this.count <= QUICK_UNTIMED_MAX && this.#out.length <= QUICK_BYTES_MAX;
-    return isShort && (this.#traits & TRAIT.slow) === 0 && this.#fullBytes === 0;
   }
 
   /** The only slot that it can use; undefined if it may use any. */
