@@ -6,13 +6,13 @@ import {
   writeInteger,
 } from '../../base/resp/index.ts';
 import { withView } from '../../base/runtime/index.ts';
-import { latin1, type Call } from '../exec/call.ts';
+import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import {
   addExtended,
   EXTENDED_ZERO,
   formatExtended,
-  parseExtended,
+  extendedOf,
   type Extended,
 } from './algorithms/extended-precision.ts';
 import { INT64_DIGITS_MAX, INT64_MAX, INT64_MIN, parseInt64 } from '../request/numbers.ts';
@@ -94,9 +94,9 @@ function incrbyfloat(call: Call): void {
   let value: Extended | undefined = EXTENDED_ZERO;
   if (ref !== 0) {
     const start = arena.valueStart(ref);
-    value = parseExtended(latin1(arena.octets(ref), start, start + arena.valueLength(ref)));
+    value = extendedOf(arena.octets(ref), start, start + arena.valueLength(ref));
   }
-  const increment = parseExtended(call.text(2));
+  const increment = extendedOf(call.bytes, call.starts[2], call.ends[2]);
   if (value === undefined || increment === undefined) {
     call.fail(ERRORS.notFloat);
     return;

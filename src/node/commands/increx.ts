@@ -10,7 +10,7 @@ import {
   writeBulkText,
   writeEncoded,
 } from '../../base/resp/index.ts';
-import { latin1, type Call } from '../exec/call.ts';
+import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { deadlineFrom, type DeadlineUnit } from './options/deadline.ts';
 import {
@@ -19,7 +19,7 @@ import {
   EXTENDED_MAX,
   formatExtended,
   negateExtended,
-  parseExtended,
+  extendedOf,
   type Extended,
 } from './algorithms/extended-precision.ts';
 import { INT64_MAX, INT64_MIN, parseInt64 } from '../request/numbers.ts';
@@ -79,7 +79,7 @@ const DECIMALS: Numbers<Extended> = {
   lowest: negateExtended(EXTENDED_MAX),
   highest: EXTENDED_MAX,
   tooFarApart: 'ERR applied increment would be Infinity',
-  parse: (bytes, start, end) => parseExtended(latin1(bytes, start, end)),
+  parse: extendedOf,
   // Infinity minus infinity counts as zero, so that they compare equal.
   add: (one, other) => addExtended(one, other) ?? EXTENDED_ZERO,
   negate: negateExtended,

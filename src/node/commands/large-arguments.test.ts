@@ -54,3 +54,52 @@ test('a word that is longer than any name is not decoded whole', () => {
   const request = new Arguments().load(requestOf(['A'.repeat(10_000)]));
   expect(request.word(0)).toBe('a'.repeat(256));
 });
+
+/** The length of the longest text that `act` decodes. A spy would keep every buffer and text. */
+function longestDecoded(act: () => void): number {
+  const original = Reflect.get(Buffer.prototype, 'toString');
+  let longest = 0;
+  Buffer.prototype.toString = function (...options: unknown[]): string {
+    const text = String(Reflect.apply(original, this, options));
+    longest = Math.max(longest, text.length);
+    return text;
+  };
+  try {
+    act();
+  } finally {
+    Buffer.prototype.toString = original;
+  }
+  return longest;
+}
+
+test.each([
+  ['string', ['SET', 'key']],
+  ['hash', ['HSET', 'key', '1']],
+  ['list', ['RPUSH', 'key']],
+  ['set', ['SADD', 'key']],
+  ['sorted set', ['ZADD', 'key', '1']],
+])('no quick command decodes a large value of a %s', (_, write) => {
+  const value = '1'.repeat(100_000);
+  const world = new NodeWorld();
+  const ask = world.mainClient.asker(5);
+  const requests = world.cacheNode.table
+    .all()
+    .filter(({ isQuick, hasKeys, isBlocking }) => isQuick && hasKeys && !isBlocking)
+    .map(({ fullName, arity }) => [
+      fullName,
+      'key',
+      ...Array<string>(Math.abs(arity) - 2).fill('1'),
+    ]);
+  expect(requests.length).toBeGreaterThan(50);
+  const decoding = [...requests, ['increx', 'key', 'BYFLOAT', '1']].filter((request) => {
+    ask('DEL', 'key');
+    ask(...write, value);
+    const longest = longestDecoded(() => {
+      world.request(...request);
+      world.run(5);
+    });
+    // The client decodes a reply that has the value.
+    return longest >= value.length && !world.mainClient.replies.at(-1)?.includes(value);
+  });
+  expect(decoding).toEqual([]);
+});

@@ -5,6 +5,7 @@
  *
  * Reference: "double extended" in IEEE 754-1985, as Intel's x87 has it.
  */
+import { latin1 } from '../../request/request.ts';
 
 /** A finite number, `mantissa * 2 ** exponent` with |mantissa| < 2 ** 64, or an infinity. */
 export interface Extended {
@@ -38,6 +39,11 @@ const NEGATIVE_INFINITY: Extended = { mantissa: 0n, exponent: 0, infinity: -1 };
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
 const HEXADECIMAL = /^([+-]?)0x([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?$/i;
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
+
+/** Like `parseExtended`, for `bytes[start, end)`. It does not decode what is too long for a number. */
+export function extendedOf(bytes: Uint8Array, start: number, end: number): Extended | undefined {
+  return end - start > TEXT_LENGTH_MAX ? undefined : parseExtended(latin1(bytes, start, end));
+}
 
 /** Parses all of `text` like C's `strtold`. Undefined if invalid, out of range or NaN. */
 export function parseExtended(text: string): Extended | undefined {

@@ -5,7 +5,7 @@ import {
   writeBulk,
   writeInteger,
 } from '../../../base/resp/index.ts';
-import { latin1, type Call } from '../../exec/call.ts';
+import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { INT64_DIGITS_MAX, INT64_MAX, INT64_MIN, parseInt64 } from '../../request/numbers.ts';
 import { parseSmallInteger } from '../../small-integer.ts';
@@ -14,7 +14,7 @@ import {
   addExtended,
   EXTENDED_ZERO,
   formatExtended,
-  parseExtended,
+  extendedOf,
 } from '../algorithms/extended-precision.ts';
 import { edit, finish, reserveElements, openToWrite } from './access.ts';
 import { ofHash } from './hashes.ts';
@@ -81,7 +81,7 @@ function addLarge(call: Call, node: NodeParts): void {
 }
 
 function hincrbyfloat(call: Call, node: NodeParts): void {
-  const increment = parseExtended(call.text(3));
+  const increment = extendedOf(call.bytes, call.starts[3], call.ends[3]);
   if (increment === undefined) {
     call.fail(ERRORS.notFloat);
     return;
@@ -97,7 +97,7 @@ function hincrbyfloat(call: Call, node: NodeParts): void {
   if (findField(call)) {
     ({ deadlineMs } = hash);
     const { octets, valueStart, valueLength } = hash;
-    value = parseExtended(latin1(octets, valueStart, valueStart + valueLength));
+    value = extendedOf(octets, valueStart, valueStart + valueLength);
   }
   if (value === undefined) {
     call.fail('ERR hash value is not a float');
