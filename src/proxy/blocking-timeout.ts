@@ -5,6 +5,8 @@ import { encoded } from './request.ts';
 
 const SECONDS = /^[\d.]+(?:e[+-]?\d+)?$/i;
 const MILLISECONDS = /^(?:0|[1-9]\d*)$/;
+/** A longer number is left to the node, which reads it without decoding it whole. */
+const TEXT_LENGTH_MAX = 256;
 /** The longest delay of a timer. The node alone counts a longer timeout. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1000;
 
@@ -19,7 +21,7 @@ export interface Timeout {
 /** Undefined if the request has no timeout, or one that only the node can validate. */
 export function timeoutOf(request: Arguments, { spec }: Command): Timeout | undefined {
   const index = spec.timeout?.indexIn(request);
-  if (index === undefined) return undefined;
+  if (index === undefined || request.length(index) > TEXT_LENGTH_MAX) return undefined;
   const isInSeconds = spec.timeout?.unit === 'seconds';
   const text = request.text(index);
   if (!(isInSeconds ? SECONDS : MILLISECONDS).test(text)) return undefined;

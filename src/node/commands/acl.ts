@@ -166,7 +166,7 @@ function dryRun(call: Call, node: NodeParts): void {
   const found = node.table.find(request.bytes, request.starts[0], request.ends[0]);
   const command = found && subcommandOf(request, found);
   if (command === undefined) {
-    call.fail(`ERR Command '${request.text(0)}' not found`);
+    call.fail(`ERR Command '${request.quoted(0)}' not found`);
   } else if (command.takes(request.count)) {
     const denial = denialFor(
       tenant,

@@ -5,6 +5,8 @@ import type { Call } from '../exec/call.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { globWork, type GlobMatcher } from '../request/glob.ts';
 import { matcherOf } from './options/pattern.ts';
+import { afterSign, runEnd, ZEROS } from '../request/doubles.ts';
+import { latin1 } from '../request/request.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 import { slotIn } from '../slots.ts';
 import { BYTES_AT_ONCE, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../exec/work.ts';
@@ -17,6 +19,8 @@ const group = 'generic';
 const SCAN_BUCKETS_MAX = 10_000;
 const SCAN_COUNT_DEFAULT = 10;
 const CURSOR_DIGITS_MAX = 20;
+const CURSOR_MAX = 2n ** 64n - 1n;
+const MINUS = 0x2d;
 
 export type KeyFilter = (octets: Uint8Array, start: number, end: number) => boolean;
 
@@ -107,26 +111,31 @@ function keys(call: Call, node: NodeParts): Rest {
 }
 
 function scan(call: Call, node: NodeParts): void {
-  const cursor = parseCursor(call.text(1));
-  if (cursor === undefined) {
-    call.fail('ERR invalid cursor');
-    return;
-  }
+  const cursor = cursorIn(call, 1);
+  if (cursor === undefined) return;
   const options = parseScanOptions(call);
   if (options === undefined) return;
   const accepts = shownOnly(call, node);
-  replyScan(call, cursor, options, { accepts, cursorAt: (next) => next.toString() });
+  replyScan(call, positionOf(cursor), options, { accepts, cursorAt: (next) => next.toString() });
 }
 
-/** Parses like C's `strtoul`, without trailing text. Only the low 32 bits are used. */
-export function parseCursor(text: string): number | undefined {
-  if (text === '') return 0;
-  if (!/^[+-]?\d+$/.test(text)) return undefined;
-  if (text.replace(/^[+-]?0*/, '').length > CURSOR_DIGITS_MAX) return undefined;
-  const value = BigInt(text.replace('+', ''));
-  if (value > 0xffff_ffff_ffff_ffffn || value < -0xffff_ffff_ffff_ffffn) return undefined;
-  return Number(BigInt.asUintN(32, value));
+/** Parses like C's `strtoul`, without trailing text. Undefined after an error reply. */
+export function cursorIn(call: Call, index: number): bigint | undefined {
+  const { bytes } = call;
+  const [start, end] = [call.starts[index], call.ends[index]];
+  const first = afterSign(bytes, start, end);
+  const lead = runEnd(bytes, first, end, ZEROS);
+  const digits = latin1(bytes, lead, Math.min(end, lead + CURSOR_DIGITS_MAX + 1));
+  if ((first < end || start === end) && /^\d*$/.test(digits)) {
+    const size = BigInt(digits);
+    if (size <= CURSOR_MAX) return first > start && bytes[start] === MINUS ? -size : size;
+  }
+  call.fail('ERR invalid cursor');
+  return undefined;
 }
+
+/** Only the low 32 bits of a cursor are its position. */
+export const positionOf = (cursor: bigint): number => Number(BigInt.asUintN(32, cursor));
 
 interface ScanOptions {
   count: number;

@@ -16,6 +16,9 @@ let blockUsed = 0;
 /** No command, option or parameter has a longer name. */
 export const WORD_BYTES_MAX = 256;
 
+/** A key is quoted whole. A text of many megabytes would be copied and searched several times. */
+const QUOTED_BYTES_MAX = 64 * 1024;
+
 /** Where the arguments of a request are; `RequestParser` is one. */
 export interface RequestArguments {
   readonly argumentBytes: Uint8Array;
@@ -99,9 +102,9 @@ export class Arguments {
     return latin1(this.bytes, this.starts[index], this.ends[index]);
   }
 
-  /** The argument as errors quote it: up to a NUL, as in Redis. */
+  /** The argument as errors quote it: up to a NUL, as in Redis, but at most `QUOTED_BYTES_MAX`. */
   quoted(index: number): string {
-    return untilNul(this.text(index));
+    return untilNul(this.head(index, QUOTED_BYTES_MAX));
   }
 
   /** The argument as text, in lower case. It is cut where it can no longer be a known name. */
@@ -179,6 +182,12 @@ export function latin1(bytes: Uint8Array, start: number, end: number): string {
     return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
   copyBytes(bytes, start, decodedBytes, 0, end - start);
   return decoded.toString('latin1', 0, end - start);
+}
+
+/** The position of the first NUL, where a C string ends; `end` if there is none. */
+export function nulAt(bytes: Uint8Array, start: number, end: number): number {
+  const found = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).indexOf(0);
+  return found === -1 ? end : start + found;
 }
 
 export function untilNul(text: string): string {

@@ -11,7 +11,7 @@ import type { Rest, Work } from '../../exec/work.ts';
 import { editExisting, isOfType, withFirstKey } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
 import { endIn, MOVE_KEYS, moveElement } from './list-moves.ts';
-import { parseExtended } from '../algorithms/extended-precision.ts';
+import { extendedOf } from '../algorithms/extended-precision.ts';
 import { popElements, type End } from './lists.ts';
 import { doubleIn } from './scores.ts';
 import { countAfter, namedHead, popMembers } from './sorted-set-pops.ts';
@@ -22,7 +22,9 @@ const MS_PER_SECOND = 1000;
 /** The timeout in an argument, in milliseconds, rounded up; NaN after an error reply. */
 function timeoutIn(call: Call, index: number): number {
   const ms = Math.ceil(doubleIn(call, index) * MS_PER_SECOND);
-  const overflows = Math.abs(ms) === Infinity && parseExtended(call.text(index)) === undefined;
+  const overflows =
+    Math.abs(ms) === Infinity &&
+    extendedOf(call.bytes, call.starts[index], call.ends[index]) === undefined;
   if (Number.isNaN(ms) || overflows) call.fail('ERR timeout is not a float or out of range');
   else if (ms < 0) call.fail('ERR timeout is negative');
   else if (ms > Number.MAX_SAFE_INTEGER) call.fail('ERR timeout is out of range');

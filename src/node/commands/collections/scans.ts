@@ -14,7 +14,7 @@ import { BYTES_AT_ONCE, STEP_BYTES } from '../../exec/work.ts';
 import { globWork, type GlobMatcher } from '../../request/glob.ts';
 import { matcherOf } from '../options/pattern.ts';
 import type { NodeCommand } from '../../node-parts.ts';
-import { parseCursor } from '../keyspace.ts';
+import { cursorIn, positionOf } from '../keyspace.ts';
 import { open } from './access.ts';
 import { ofHash } from './hashes.ts';
 import { writeName, writeValue } from './replies.ts';
@@ -78,12 +78,8 @@ function scanElements<Of extends Collection>(
   parts: number,
   write: (out: OutputBuffer, collection: Of) => void,
 ): void {
-  const text = call.text(2);
-  const cursor = parseCursor(text);
-  if (cursor === undefined) {
-    call.fail('ERR invalid cursor');
-    return;
-  }
+  const cursor = cursorIn(call, 2);
+  if (cursor === undefined) return;
   found.length = 0;
   if (!open(call, 1, collection)) {
     reply(call, 0, 0);
@@ -94,7 +90,7 @@ function scanElements<Of extends Collection>(
   const { matches, hasValues } = options;
   let count = 0;
   const tag = 1 + ((call.engine.hash.of(TAGGED, 0, TAGGED.length) >>> 0) % PROCESS_TAGS);
-  let next = Math.floor(Number(text) / POSITIONS) === tag ? cursor : 0;
+  let next = Math.floor(Number(cursor) / POSITIONS) === tag ? positionOf(cursor) : 0;
   let left = Math.min(options.count, COUNT_MAX);
   // A page also ends by the bytes that it has read, compared and written.
   let workMax = globWork() + BYTES_AT_ONCE;

@@ -2,10 +2,11 @@ import { strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { it } from 'vitest';
 import { EFFORT } from '../../../../test/harness/effort.ts';
+import { parseDouble } from '../../request/doubles.ts';
 import { Arguments, requestOf } from '../../request/request.ts';
-import { parseDouble, parseScore } from './scores.ts';
+import { parseScore } from './scores.ts';
 
-it('reads a decimal score from bytes exactly as from its text', () => {
+it('reads a plain decimal score exactly as the general parser does', () => {
   const text = fc.oneof(
     fc.stringMatching(/^-?\d{0,18}$/, { size: 'max' }),
     fc.stringMatching(/^-?\d{0,13}\.\d{0,13}$/),
@@ -14,7 +15,8 @@ it('reads a decimal score from bytes exactly as from its text', () => {
   );
   fc.assert(
     fc.property(text, (score) => {
-      strictEqual(parseScore(new Arguments().load(requestOf([score])), 0), parseDouble(score));
+      const request = new Arguments().load(requestOf([score]));
+      strictEqual(parseScore(request, 0), parseDouble(request.bytes, 0, score.length));
     }),
     { numRuns: 3000 * EFFORT },
   );

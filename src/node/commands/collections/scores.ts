@@ -1,27 +1,8 @@
 /** Parses sorted set scores and ranges. */
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
-import { latin1, type Arguments } from '../../request/request.ts';
-
-// Digits must match in only one way, or a long invalid number takes quadratic time.
-const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
-const HEXADECIMAL = /^([+-]?)0x([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?$/i;
-const INFINITE = /^([+-]?)inf(?:inity)?$/i;
-const BITS_A_DIGIT = 4;
-
-/** Parses all of `text` like C's `strtod`. Returns NaN if it is invalid. */
-export function parseDouble(text: string): number {
-  const infinite = INFINITE.exec(text);
-  if (infinite !== null) return infinite[1] === '-' ? -Infinity : Infinity;
-  if (DECIMAL.test(text)) return Number(text);
-  const hexadecimal = HEXADECIMAL.exec(text);
-  if (hexadecimal === null) return NaN;
-  const [, sign, whole, fraction = '', power = '0'] = hexadecimal;
-  if (whole + fraction === '') return NaN;
-  const magnitude = Number(BigInt(`0x${whole}${fraction}`));
-  const value = magnitude * 2 ** (Number(power) - fraction.length * BITS_A_DIGIT);
-  return sign === '-' ? -value : value;
-}
+import { parseDouble, runEnd, SPACES } from '../../request/doubles.ts';
+import { nulAt, type Arguments } from '../../request/request.ts';
 
 const DIGITS_MAX = 17;
 const DIGIT_FIRST = 0x30;
@@ -50,10 +31,10 @@ function simpleNumber(bytes: Uint8Array, start: number, end: number): number {
   return first === start ? value : -value;
 }
 
-/** The same as `parseDouble`, for `bytes[start, end)`. */
+/** The same as `parseDouble`, but faster for plain decimals. */
 export function doubleOf(bytes: Uint8Array, start: number, end: number): number {
   const simple = simpleNumber(bytes, start, end);
-  return Number.isNaN(simple) ? parseDouble(latin1(bytes, start, end)) : simple;
+  return Number.isNaN(simple) ? parseDouble(bytes, start, end) : simple;
 }
 
 /** Like `doubleOf`, for an argument. */
@@ -63,13 +44,9 @@ export function doubleIn(call: Arguments, index: number): number {
 
 /** Parses a score. Returns NaN if it is invalid, overflows or underflows. */
 export function parseScore(call: Arguments, index: number): number {
-  const simple = simpleNumber(call.bytes, call.starts[index], call.ends[index]);
-  if (!Number.isNaN(simple)) return simple;
-  const text = call.text(index);
-  const score = parseDouble(text);
-  const isInfinite = Math.abs(score) === Infinity && !INFINITE.test(text);
-  const isZero = score === 0 && /[1-9a-f]/i.test(text.replace(/^[+-]?0x|[ep].*$/gi, ''));
-  return isInfinite || isZero ? NaN : score;
+  const { bytes, starts, ends } = call;
+  const simple = simpleNumber(bytes, starts[index], ends[index]);
+  return Number.isNaN(simple) ? parseDouble(bytes, starts[index], ends[index], true) : simple;
 }
 
 /** Like `parseScore`, but replies with an error when it returns NaN. */
@@ -90,13 +67,14 @@ export interface ScoreBound {
 function parseBound(call: Call, index: number): ScoreBound | undefined {
   const { bytes, starts, ends } = call;
   const isOpen = call.length(index) > 0 && bytes[starts[index]] === OPEN;
-  const simple = simpleNumber(bytes, isOpen ? starts[index] + 1 : starts[index], ends[index]);
+  const start = isOpen ? starts[index] + 1 : starts[index];
+  const simple = simpleNumber(bytes, start, ends[index]);
   if (!Number.isNaN(simple)) return { score: simple, isOpen };
   if (call.is(index, '+inf') || call.is(index, 'inf')) return { score: Infinity, isOpen };
   if (call.is(index, '-inf')) return { score: -Infinity, isOpen };
-  const text = call.text(index);
-  const number = (isOpen ? text.slice(1) : text).replace(/^[ \t\n\v\f\r]+/, '').split('\0', 1)[0];
-  const score = number === '' ? 0 : parseDouble(number);
+  const first = runEnd(bytes, start, ends[index], SPACES);
+  const end = nulAt(bytes, first, ends[index]);
+  const score = first === end ? 0 : parseDouble(bytes, first, end);
   return Number.isNaN(score) ? undefined : { score, isOpen };
 }
 

@@ -15,12 +15,13 @@ import { announceStall } from '../../exec/stalls.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import { destinationOfSort } from '../options/key-options.ts';
 import { limitOf, UNKNOWN_BYTES, type Sizes } from '../../exec/growth.ts';
-import { latin1, type Arguments } from '../../request/request.ts';
+import { runEnd, SPACES } from '../../request/doubles.ts';
+import type { Arguments } from '../../request/request.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import { FirstMembers, type MemberOrder } from './first-members.ts';
-import { doubleOf, parseDouble } from './scores.ts';
+import { doubleOf } from './scores.ts';
 import type { Maker } from './maker.ts';
 import { storeWhole } from './storing.ts';
 
@@ -153,9 +154,8 @@ class Pace {
 /** NaN if it is not a number. */
 function numberIn(bytes: Uint8Array, start: number, length: number): number {
   if (length === 0) return 0;
-  const number = doubleOf(bytes, start, start + length);
-  if (!Number.isNaN(number)) return number;
-  return parseDouble(latin1(bytes, start, start + length).trimStart());
+  const end = start + length;
+  return doubleOf(bytes, runEnd(bytes, start, end, SPACES), end);
 }
 
 interface Sorting {

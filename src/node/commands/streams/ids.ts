@@ -18,6 +18,8 @@ const INVALID_ID = 'ERR Invalid stream ID specified as stream command argument';
 const NUMBER_AT = 8;
 const HALF_MAX = 2n ** 64n - 1n;
 const DIGITS_EXACT_MAX = 15;
+/** As in Redis. It also bounds the conversion to a `bigint`, which takes more than linear time. */
+const ID_TEXT_MAX = 127;
 const DASH = 0x2d;
 const DIGIT_FIRST = 0x30;
 const OPEN = 0x28;
@@ -41,6 +43,7 @@ function parseBytes(
   id: Uint8Array,
   missing: Missing,
 ): boolean {
+  if (end - start > ID_TEXT_MAX) return false;
   let dash = start;
   while (dash < end && bytes[dash] !== DASH) dash++;
   if (!parseHalf(bytes, start, dash, id, 0)) return false;
@@ -139,7 +142,8 @@ export function wantedIdIn(call: Call, index: number): WantedId | undefined {
   const end = call.ends[index];
   if (end - start === 1 && bytes[start] === STAR) return { id: added, has: 'nothing' };
   const isOpen = end - start > 1 && bytes[end - 2] === DASH && bytes[end - 1] === STAR;
-  if (parseBytes(bytes, start, isOpen ? end - 2 : end, added, 'first')) {
+  const last = isOpen ? end - 2 : end;
+  if (end - start <= ID_TEXT_MAX && parseBytes(bytes, start, last, added, 'first')) {
     return { id: added, has: isOpen ? 'milliseconds' : 'all' };
   }
   call.fail(INVALID_ID);
