@@ -81,7 +81,8 @@ export class Engine {
       onRelease: (number) => this.#budget.forget(number),
     });
     const { domains, removal } = this.#registry;
-    const parts = new Parts(this.arena, this.tables, (bytes) => this.allocator.provide(bytes));
+    const provide = (bytes: number): void => this.allocator.provide(bytes);
+    const parts = new Parts(this.arena, this.tables, provide, options.onHugeEdit);
     const store = new CollectionStore(this, this.arena, this.hash, parts, options.records);
     this.collections = new Collections(this, store);
     this.#budget = new MemoryBudget(options, this.arena, this.tables, domains);

@@ -186,6 +186,11 @@ export class CacheNode implements NodeParts {
         }
       },
       onFieldsExpired: (domain, ref) => this.#fieldsExpired(domain, ref),
+      onHugeEdit: () => {
+        this.turn.checkNext();
+        this.atomic.checkNext();
+        this.cluster?.atomicContinues(runtime.clock.monotonicUs(), this.settings.scriptHardMsMax);
+      },
     });
     this.transactions = new Transactions(options.cluster !== undefined);
     this.engine.collections.store.journal.isOn = options.cluster !== undefined;

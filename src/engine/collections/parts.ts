@@ -62,6 +62,7 @@ export class Parts {
   hugeCount = 0;
   /** Ensures space for a record of this size, without evicting. */
   readonly provide: (bytes: number) => void;
+  readonly #onHugeEdit: (() => void) | undefined;
   readonly #arena: Arena;
   readonly #tables: TableMemory;
   readonly #chunks: Uint32Array[] = [];
@@ -70,7 +71,13 @@ export class Parts {
   #free = 0;
   #count = 1;
 
-  constructor(arena: Arena, tables: TableMemory, provide: (bytes: number) => void) {
+  constructor(
+    arena: Arena,
+    tables: TableMemory,
+    provide: (bytes: number) => void,
+    onHugeEdit?: () => void,
+  ) {
+    this.#onHugeEdit = onHugeEdit;
     this.#arena = arena;
     this.#tables = tables;
     this.provide = provide;
@@ -185,6 +192,7 @@ export class Parts {
       this.#reallocate(part, at, removed, added, spare);
       return;
     }
+    if (length > HUGE_BYTES) this.#onHugeEdit?.();
     const gap = arena.next(ref) | 0;
     const behind = used - at - removed;
     // Move the shorter side if it has space. Otherwise give all space to the growing end.
@@ -288,7 +296,10 @@ export class Parts {
     arena.setOlder(ref, part);
     arena.setNewer(ref, length);
     this.balance += bytes;
-    if (capacity > HUGE_BYTES) this.hugeCount++;
+    if (capacity > HUGE_BYTES) {
+      this.hugeCount++;
+      this.#onHugeEdit?.();
+    }
     return ref;
   }
 

@@ -1,6 +1,8 @@
 /** Commands whose arguments or elements are far larger than usual. */
 import { expect, test, vi } from 'vitest';
+import { EXAMPLES } from '../../../test/conformance/examples.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
+import { BusyNotice } from '../cluster/busy-notice.ts';
 import { Arguments, requestOf } from '../request/request.ts';
 
 const NAMES = Array.from({ length: 150 }, (_, at) => `{t}${at}`.padEnd(40_000, 'a'));
@@ -102,4 +104,48 @@ test.each([
     return longest >= value.length && !world.mainClient.replies.at(-1)?.includes(value);
   });
   expect(decoding).toEqual([]);
+});
+
+test('no number, cursor or stream id is decoded whole', () => {
+  const long = ['1'.repeat(100_000), `${'0'.repeat(100_000)}1`];
+  const world = new NodeWorld();
+  const ask = world.mainClient.asker(20);
+  const requests = EXAMPLES.filter(
+    ({ keys, words }) => keys.length > 0 || words[0] === 'scan',
+  ).flatMap(({ words, values }) =>
+    words.flatMap((word, at) =>
+      /^[-+]?(inf|[-\d.]*)$/.test(word) && !values.includes(at) ? [{ words, at }] : [],
+    ),
+  );
+  expect(requests.length).toBeGreaterThan(100);
+  const decoding = requests.filter(({ words, at }) =>
+    long.some((number) => {
+      ask('FLUSHALL');
+      return longestDecoded(() => ask(...words.with(at, number))) >= number.length;
+    }),
+  );
+  expect(decoding.map(({ words, at }) => words.with(at, '?').join(' '))).toEqual([]);
+});
+
+test('a stream id has at most 127 characters', () => {
+  const { mainClient } = new NodeWorld();
+  for (const id of ['1-1', '2-*'])
+    for (const length of [128, 127])
+      mainClient.ask(['XADD', 's', id.padStart(length, '0'), 'a', 'b']);
+  const refused = expect.stringContaining('Invalid stream ID');
+  expect(mainClient.replies).toEqual([refused, '1-1', refused, '2-0']);
+});
+
+test.each([
+  ['consumer', 0],
+  ['c'.repeat(5_000_000), 1],
+])('consumer %# is announced to the leader only if its name is huge', (name, notices) => {
+  const world = new NodeWorld();
+  const ask = world.mainClient.asker(300);
+  ask('XGROUP', 'CREATE', 's', 'g', '0', 'MKSTREAM');
+  using continues = vi.spyOn(BusyNotice.prototype, 'workContinues');
+  ask('XGROUP', 'CREATECONSUMER', 's', 'g', name);
+  expect(world.mainClient.replies.at(-1)).toBe('1');
+  const inAdvance = continues.mock.calls.some(([nowUs]) => nowUs === Number.MAX_VALUE);
+  expect(Number(inAdvance)).toBe(notices);
 });

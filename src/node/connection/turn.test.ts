@@ -1,6 +1,7 @@
 /** How long a flood keeps the node from its sockets. Here every clock read takes time. */
 import { expect, test, vi } from 'vitest';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
+import { BusyNotice } from '../cluster/busy-notice.ts';
 import { tenantOf } from '../cluster/test-support.ts';
 
 /** A command reads the clock twice. */
@@ -99,4 +100,20 @@ test.each([
     () => read() + requestUs * (stats.commands - first),
   );
   expect(longestTurn(world, flood)).toBeLessThanOrEqual(requestsMax);
+});
+
+test('a quick command that moves a huge element ends its turn, and can send a busy notice', () => {
+  const world = new NodeWorld({ tickUs: TICK_US });
+  world.mainClient.asker(50)('ZADD', 'set', '1', 'm'.repeat(300_000));
+  const { runtime, stats } = world.cacheNode;
+  const [read, first] = [runtime.clock.monotonicUs.bind(runtime.clock), stats.commands];
+  vi.spyOn(runtime.clock, 'monotonicUs').mockImplementation(
+    () => read() + 5000 * (stats.commands - first),
+  );
+  using continues = vi.spyOn(BusyNotice.prototype, 'workContinues');
+  const flood = Array.from({ length: 60 }, (_, at) =>
+    at % 2 === 0 ? ['ZADD', 'set', '0', 'a'] : ['ZREM', 'set', 'a'],
+  );
+  expect(longestTurn(world, flood)).toBeLessThanOrEqual(6);
+  expect(continues).toHaveBeenCalled();
 });

@@ -227,6 +227,11 @@ export class AtomicExecution {
     this.#checkRefusal(call, command, replyStart);
   }
 
+  /** Call if a command may be slow although it is usually quick. */
+  checkNext(): void {
+    this.#untimed = QUICK_UNTIMED_MAX;
+  }
+
   /** Whether enough commands have run since it last returned true to check the budget again. */
   isTimeCheckDue(): boolean {
     if (this.#untimed < QUICK_UNTIMED_MAX) return false;

@@ -33,6 +33,7 @@ import type { CrossSlots } from '../stats/cross-slots.ts';
 import type { Ranges } from '../replication/index.ts';
 import type { NodeSettings } from '../settings.ts';
 import { slotIn } from '../slots.ts';
+import { announceStall, BYTES_AS_KEY, type LongStallHost } from './stalls.ts';
 import { ITEMS_AT_ONCE } from './work.ts';
 
 export { latin1, untilNul } from '../request/request.ts';
@@ -43,7 +44,7 @@ const NO_REPLY = new Uint8Array(0);
 const ERROR_KEPT_MAX = 256;
 
 /** What a call needs of the node. Commands receive the node's components separately. */
-export interface CallHost {
+export interface CallHost extends LongStallHost {
   readonly engine: Engine;
   /** The reply buffer of the current batch. */
   readonly out: OutputBuffer;
@@ -68,6 +69,7 @@ export interface CallHost {
   readonly cluster:
     | {
         changed: CallHost['keyChanged'];
+        atomicContinues(nowUs: number, limitMs: number): void;
         readonly dataPath: { refusedForMemory(tenant: TenantState | undefined): void };
       }
     | undefined;
@@ -375,6 +377,11 @@ export class Call extends Arguments {
     this.failAsScript(text);
   }
 
+  /** Call before an argument is copied many times without a pause. */
+  announceCopies(index: number): void {
+    announceStall(this.#node, this.length(index) / BYTES_AS_KEY);
+  }
+
   /** Counts the request for the cluster's health. */
   refusedForMemory(): void {
     this.#node.cluster?.dataPath.refusedForMemory(this.session.namespace?.tenant);
@@ -412,7 +419,7 @@ export class Call extends Arguments {
   failSubcommand(): void {
     const container = this.text(0).toUpperCase();
     this.fail(
-      `ERR unknown subcommand or wrong number of arguments for '${this.text(1)}'. ` +
+      `ERR unknown subcommand or wrong number of arguments for '${this.quoted(1)}'. ` +
         `Try ${container} HELP.`,
     );
   }

@@ -101,7 +101,7 @@ function createGroup(call: Call, node: NodeParts): void {
   }
   const id = checkOptionCount(call) ? idOf(call, isThere ? stream : undefined, false) : undefined;
   if (id === undefined) return;
-  const name = call.copy(NAME);
+  const name = nameIn(call, NAME);
   if (isThere && findGroup(stream, name) !== undefined) {
     call.fail('BUSYGROUP Consumer Group name already exists');
     return;
@@ -123,7 +123,7 @@ function setGroupId(call: Call): void {
   const options = parseOptions(call, false);
   const { stream } = call.engine.collections;
   if (options === undefined || !openExisting(call, stream)) return;
-  if (findGroup(stream, call.copy(NAME)) === undefined) {
+  if (findGroup(stream, nameIn(call, NAME)) === undefined) {
     failNoGroup(call);
     return;
   }
@@ -177,7 +177,7 @@ function withConsumer(call: Call, change: (edit: GroupEdit) => number): void {
 function createConsumer(call: Call): void {
   if (!reserveRows(call, KEY, 4, 0)) return;
   withConsumer(call, (edit) => {
-    const name = call.copy(4);
+    const name = nameIn(call, 4);
     if (edit.consumer(name) !== undefined) return 0;
     edit.makeConsumer(name, call.nowMs);
     call.emitEvent(KEY, 'xgroup-createconsumer');
@@ -195,7 +195,7 @@ function deleteConsumer(call: Call): Rest {
 /** @param released the pending entries that it had, besides those that are left */
 function removeConsumer(call: Call, released: number): void {
   withConsumer(call, (edit) => {
-    const consumer = edit.consumer(call.copy(4));
+    const consumer = edit.consumer(nameIn(call, 4));
     if (consumer === undefined) return 0;
     const pending = edit.removeConsumer(consumer);
     call.emitEvent(KEY, 'xgroup-delconsumer');

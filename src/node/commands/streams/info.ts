@@ -31,6 +31,7 @@ import { eachFrom } from '../collections/walks.ts';
 import { container, subcommandsWith } from '../container.ts';
 import type { Rest, Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
+import { nameIn } from './group-access.ts';
 import { writeId } from './ids.ts';
 import { firstIdOf, lagOf } from './read-counters.ts';
 import { writeEntry } from './replies.ts';
@@ -100,7 +101,7 @@ function* writeGroups(target: Target, stream: Stream): Work {
 function consumers(call: Call, node: NodeParts): Rest {
   if (!openStream(call)) return;
   const { stream } = call.engine.collections;
-  const group = findGroup(stream, call.copy(3));
+  const group = findGroup(stream, nameIn(call, 3));
   if (group === undefined) {
     const names = `'${call.quoted(3)}' for key name '${call.quoted(KEY)}'`;
     call.fail(`NOGROUP No such consumer group ${names}`);
