@@ -64,7 +64,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A pattern of \`KEYS\`, \`SCAN\` and similar commands is limited to 2 MiB. Each \`[\` counts as 17 bytes, and so does every byte where case is ignored.
 - A command whose reply would exceed \`max-output\` or \`max-unread\` returns an error and changes nothing. In a transaction that has written, the other commands are executed.
 - A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
-- An error quotes at most 64 KiB of an argument. \`MONITOR\` truncates arguments at 16 KiB, and a line at 4 MiB. \`SLOWLOG\` truncates a client's name at 1 KiB, and \`INFO errorstats\` an error's code at 256 characters. \`CLIENT LIST ID\` refuses to repeat more than 4 MiB.
+- An error quotes at most 64 KiB of an argument, unless that is Lua source. \`MONITOR\` truncates arguments at 16 KiB, and a line at 4 MiB. \`SLOWLOG\` truncates a client's name at 1 KiB, and \`INFO errorstats\` an error's code at 256 characters. \`CLIENT LIST ID\` refuses to repeat more than 4 MiB.
 - For quick commands, \`INFO commandstats\` estimates the times from one call in 64. The counts of calls are exact.
 - \`FUNCTION STATS\` shows a running function only on its node and in its namespace, with the arguments truncated as in \`SLOWLOG\`.
 - \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
@@ -138,6 +138,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - A blocking command that is woken behind hundreds of other clients of its key: 0.1 to 0.2 ms for a thousand popped elements, and 0.8 ms for a thousand stream entries.
 - Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
 - Copying, checking, parsing or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`. Evicting small keys for a write of up to 1 MiB (4 MiB if most keys are large), or for one that had to wait while it evicted: about 13 ms for each megabyte, and up to 50 ms with values of a few bytes.
+- Moving a large element for each of the other items of the request that adds it, if that request is below 4 MiB: about 0.1 ms for each megabyte and item.
 - The values below 64 KiB in an \`MGET\` that consists mostly of larger ones: 1 to 4 ms for each megabyte.
 - Large elements that a write names, as in \`HEXPIRE\`, that \`XREADGROUP\` delivers after it has blocked, or that \`SPOP\` draws among small ones: 1 to 5 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.

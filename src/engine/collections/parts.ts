@@ -62,6 +62,8 @@ export class Parts {
   hugeCount = 0;
   /** Ensures space for a record of this size, without evicting. */
   readonly provide: (bytes: number) => void;
+  /** The same number, by the leading zeros of their capacity. */
+  readonly #hugeCounts = new Int32Array(32);
   readonly #onHugeEdit: (() => void) | undefined;
   readonly #arena: Arena;
   readonly #tables: TableMemory;
@@ -81,6 +83,16 @@ export class Parts {
     this.#arena = arena;
     this.#tables = tables;
     this.provide = provide;
+  }
+
+  /** The size of the largest huge part, rounded down to a power of two; 0 if there is none. */
+  get hugeBytesMax(): number {
+    return this.hugeCount === 0 ? 0 : 2 ** (31 - this.#hugeCounts.findIndex((count) => count > 0));
+  }
+
+  /** Call before up to this many bytes of elements are copied or moved. */
+  willCopy(bytes: number): void {
+    if (bytes > HUGE_BYTES) this.#onHugeEdit?.();
   }
 
   /**
@@ -192,7 +204,7 @@ export class Parts {
       this.#reallocate(part, at, removed, added, spare);
       return;
     }
-    if (length > HUGE_BYTES) this.#onHugeEdit?.();
+    this.willCopy(length);
     const gap = arena.next(ref) | 0;
     const behind = used - at - removed;
     // Move the shorter side if it has space. Otherwise give all space to the growing end.
@@ -256,7 +268,8 @@ export class Parts {
   }
 
   #freeRecord(ref: number): void {
-    if (this.#arena.valueLength(ref) > HUGE_BYTES) this.hugeCount--;
+    const capacity = this.#arena.valueLength(ref);
+    if (capacity > HUGE_BYTES) this.#countHuge(capacity, -1);
     this.#arena.free(ref);
   }
 
@@ -283,6 +296,7 @@ export class Parts {
     this.#tables.bytesOfOthers -= this.#numbers.length * CHUNK_BYTES;
     this.#numbers.length = 0;
     this.#chunks.length = this.hugeCount = 0;
+    this.#hugeCounts.fill(0);
     this.#free = 0;
     this.#count = 1;
   }
@@ -296,11 +310,14 @@ export class Parts {
     arena.setOlder(ref, part);
     arena.setNewer(ref, length);
     this.balance += bytes;
-    if (capacity > HUGE_BYTES) {
-      this.hugeCount++;
-      this.#onHugeEdit?.();
-    }
+    if (capacity > HUGE_BYTES) this.#countHuge(capacity, 1);
+    this.willCopy(length);
     return ref;
+  }
+
+  #countHuge(capacity: number, change: number): void {
+    this.hugeCount += change;
+    this.#hugeCounts[Math.clz32(capacity)] += change;
   }
 
   #refOf(part: number): number {

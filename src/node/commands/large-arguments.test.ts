@@ -3,6 +3,8 @@ import { expect, test, vi } from 'vitest';
 import { EXAMPLES } from '../../../test/conformance/examples.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 import { BusyNotice } from '../cluster/busy-notice.ts';
+import { namespaceOf, tenantOf, tenantsPush } from '../cluster/test-support.ts';
+import { TimeBudget } from '../exec/time-budget.ts';
 import { Arguments, requestOf } from '../request/request.ts';
 
 const NAMES = Array.from({ length: 150 }, (_, at) => `{t}${at}`.padEnd(40_000, 'a'));
@@ -136,16 +138,66 @@ test('a stream id has at most 127 characters', () => {
   expect(mainClient.replies).toEqual([refused, '1-1', refused, '2-0']);
 });
 
+const HUGE = 'm'.repeat(600_000);
+const repeated = (...words: string[]): string[] => Array.from({ length: 96 }, () => words).flat();
+const STREAM = [
+  ['XADD', 'k', '1-1', 'a', 'b'],
+  ['XGROUP', 'CREATE', 'k', 'g', '0'],
+  ['XREADGROUP', 'GROUP', 'g', HUGE, 'STREAMS', 'k', '>'],
+];
+
 test.each([
-  ['consumer', 0],
-  ['c'.repeat(5_000_000), 1],
-])('consumer %# is announced to the leader only if its name is huge', (name, notices) => {
+  ['ZADD', [['ZADD', 'k', '1', HUGE]], ['k', ...repeated('0', 'a', '5', 'a')], '1'],
+  ['HSET', [['HSET', 'k', 'f', HUGE]], ['k', ...repeated('a', '1')], '1'],
+  ['SREM', [['SADD', 'k', 'a', HUGE]], ['k', ...repeated('a')], '1'],
+  ['XCLAIM', STREAM, ['k', 'g', 'c', '99999999', ...repeated('1-1')], ''],
+  ['XACK', STREAM, ['k', 'g', ...repeated('1-1')], '1'],
+  [
+    'SORT',
+    [['RPUSH', 'k', HUGE]],
+    ['k', 'BY', 'none', ...repeated('GET', '*'), 'STORE', 'k'],
+    '96',
+  ],
+])('a short %s beside a huge element takes many steps', (name, setUp, words, reply) => {
+  const world = new NodeWorld({ tickUs: 1 });
+  // Only a namespace of one shard allows the patterns of `SORT`.
+  world.leader.push('tenants', {
+    ...tenantsPush(
+      2,
+      [tenantOf('default', 0), tenantOf('one', 1)],
+      [namespaceOf('default', 'default', 0)],
+    ),
+    oneShard: [{ ...namespaceOf('one', 'default', 1), slot: 7 }],
+  });
+  world.run(50);
+  world.mainClient.ask(['AUTH', 'one', 'any']);
+  const ask = world.mainClient.asker(1000);
+  for (const request of setUp) ask(...request);
+  using steps = vi.spyOn(TimeBudget.prototype, 'countStep');
+  ask(name, ...words);
+  expect(world.mainClient.replies.at(-1)).toBe(reply);
+  expect(steps.mock.calls.length).toBeGreaterThanOrEqual(11);
+});
+
+test.each(['XACK k g', 'XDEL k'])('%s in steps changes nothing if an id is invalid', (words) => {
+  const start = words.split(' ');
+  const { mainClient } = new NodeWorld();
+  const ask = mainClient.asker(1000);
+  for (const request of STREAM) ask(...request);
+  ask(...start, ...repeated('1-1'), 'x');
+  ask(...start, '1-1');
+  expect(mainClient.replies.slice(-2)).toEqual([expect.stringContaining('Invalid stream'), '1']);
+});
+
+test('looking up a huge name can send a busy notice, once a heartbeat is overdue', () => {
   const world = new NodeWorld();
   const ask = world.mainClient.asker(300);
-  ask('XGROUP', 'CREATE', 's', 'g', '0', 'MKSTREAM');
+  ask('XGROUP', 'CREATE', 'k', 'g', '0', 'MKSTREAM');
   using continues = vi.spyOn(BusyNotice.prototype, 'workContinues');
-  ask('XGROUP', 'CREATECONSUMER', 's', 'g', name);
-  expect(world.mainClient.replies.at(-1)).toBe('1');
-  const inAdvance = continues.mock.calls.some(([nowUs]) => nowUs === Number.MAX_VALUE);
-  expect(Number(inAdvance)).toBe(notices);
+  ask('XGROUP', 'DELCONSUMER', 'k', 'g', 'c');
+  ask('XGROUP', 'CREATECONSUMER', 'k', 'g', 'c');
+  expect(continues).not.toHaveBeenCalled();
+  ask('XGROUP', 'DELCONSUMER', 'k', 'g', HUGE.slice(0, 300_000));
+  expect(continues).toHaveBeenCalled();
+  for (const [nowUs] of continues.mock.calls) expect(nowUs).toBeLessThan(Number.MAX_VALUE);
 });

@@ -33,7 +33,6 @@ import type { CrossSlots } from '../stats/cross-slots.ts';
 import type { Ranges } from '../replication/index.ts';
 import type { NodeSettings } from '../settings.ts';
 import { slotIn } from '../slots.ts';
-import { announceStall, BYTES_AS_KEY, type LongStallHost } from './stalls.ts';
 import { ITEMS_AT_ONCE } from './work.ts';
 
 export { latin1, untilNul } from '../request/request.ts';
@@ -44,7 +43,7 @@ const NO_REPLY = new Uint8Array(0);
 const ERROR_KEPT_MAX = 256;
 
 /** What a call needs of the node. Commands receive the node's components separately. */
-export interface CallHost extends LongStallHost {
+export interface CallHost {
   readonly engine: Engine;
   /** The reply buffer of the current batch. */
   readonly out: OutputBuffer;
@@ -69,7 +68,6 @@ export interface CallHost extends LongStallHost {
   readonly cluster:
     | {
         changed: CallHost['keyChanged'];
-        atomicContinues(nowUs: number, limitMs: number): void;
         readonly dataPath: { refusedForMemory(tenant: TenantState | undefined): void };
       }
     | undefined;
@@ -375,11 +373,6 @@ export class Call extends Arguments {
   fail(text: string): undefined {
     if (text === ERRORS.outOfMemory) this.refusedForMemory();
     this.failAsScript(text);
-  }
-
-  /** Call before an argument is copied many times without a pause. */
-  announceCopies(index: number): void {
-    announceStall(this.#node, this.length(index) / BYTES_AS_KEY);
   }
 
   /** Counts the request for the cluster's health. */

@@ -38,7 +38,13 @@ export interface ItemCommand<Node, Options extends Items> {
   /** Returns undefined after a reply. */
   readonly parse: (call: Call, node: Node) => Options | undefined;
   /** Returns false after a reply, if one of the items prevents the whole command. */
-  readonly check?: (call: Call, from: number, to: number, options: Options) => boolean;
+  readonly check?: (
+    call: Call,
+    from: number,
+    to: number,
+    options: Options,
+    isOneStep: boolean,
+  ) => boolean;
   /** The memory that the items add. Default: that of new elements, if the command is `denyoom`. */
   readonly bytesOf?: (call: Call, from: number, to: number, options: Options) => number;
   /** The items' share of the reply, for a write whose reply can exceed the limit. */
@@ -75,11 +81,12 @@ export function overItems<Node extends ItemsHost, Options extends Items>(
     const { first, end = call.count, width } = options;
     const isLong =
       isLongRequest(call) ||
+      (end - first > width && end - first > editsTogether(call, Infinity) * width) ||
       (call.command?.deniesOom === true && lacksRoom(call, ownGrowthOf(call, call.command))) ||
       (replyBytesOf !== undefined &&
         replyBytesOf(call, first, end) > Math.min(BYTES_AT_ONCE, node.clientMemory.replyBytesMax));
     if (isLong) return runInSteps(call, node, form, options);
-    if (check?.(call, first, end, options) === false) return;
+    if (check?.(call, first, end, options, true) === false) return;
     // A replica must get the changes of several keys together.
     if (end - first > width && writesSeveralKeys(call)) node.atomic.join();
     const replyStart = call.out.length;
@@ -109,7 +116,7 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
   let [bytes, replyBytes, stepBytesMax] = [0, 0, 0];
   for (let from = first, to = first; from < end; from = to, yield) {
     to = endOfStep(call, options, from);
-    if (check?.(call, from, to, options) === false) return;
+    if (check?.(call, from, to, options, false) === false) return;
     bytes += bytesOf(call, from, to, options);
     stepBytesMax = Math.max(stepBytesMax, call.ends[to - 1] - call.starts[from]);
     replyBytes += replyBytesOf?.(call, from, to) ?? 0;
@@ -166,8 +173,19 @@ function* runFrom<Node extends ItemsHost, Options extends Items>(
   if (reply !== 'array') reply(call, total, options);
 }
 
-function endOfStep({ starts, count }: Call, { end = count, width }: Items, from: number): number {
-  const last = Math.min(end, from + STEP_ITEMS * width);
+/** Lowers `most` if the command edits a collection in which each edit may move a huge element. */
+export function editsTogether(call: Call, most: number): number {
+  const { command, engine } = call;
+  const { hugeBytesMax } = engine.collections.store.parts;
+  const ref = hugeBytesMax > 0 && command?.isWrite === true && command.hasOneKey ? call.find(1) : 0;
+  if (ref === 0 || !engine.arena.isCollection(ref)) return most;
+  const movedBytes = Math.min(hugeBytesMax, engine.arena.recordBytes(ref));
+  return Math.min(most, Math.ceil(BYTES_AT_ONCE / movedBytes));
+}
+
+function endOfStep(call: Call, { end = call.count, width }: Items, from: number): number {
+  const { starts } = call;
+  const last = Math.min(end, from + editsTogether(call, STEP_ITEMS) * width);
   let to = from + width;
   while (to < last && starts[to] - starts[from] < STEP_BYTES) to += width;
   return to;

@@ -2,8 +2,6 @@
 
 /** Work on fewer keys ends well within a lease. */
 const KEYS_UNANNOUNCED_MAX = 16_384;
-/** Copying this many bytes again and again counts as work on one key. */
-export const BYTES_AS_KEY = 256;
 
 export interface LongStallHost {
   readonly settings: { readonly scriptHardMsMax: number };

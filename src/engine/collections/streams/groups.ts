@@ -45,6 +45,8 @@ export interface Pending {
 }
 
 const WALKED_TOGETHER = 256;
+/** Every 512 bytes of a row count as one more row. */
+const ROW_BYTES_SHIFT = 9;
 /** Offsets in a row: the group's number, and the rest of the row's name. */
 const NUMBER_AT = 1;
 export const NAME_AT = 5;
@@ -224,12 +226,13 @@ function* walkRows(
   end: number,
   visit: () => boolean,
 ): Generator<undefined, void> {
-  for (let rank = first; rank < end; rank += WALKED_TOGETHER) {
+  for (let rank = first; rank < end;) {
     if (rank > first) yield;
     rows.seek(rank);
-    for (let left = Math.min(WALKED_TOGETHER, end - rank); ; rows.next()) {
+    for (let left = WALKED_TOGETHER; ; rows.next()) {
+      left -= 1 + (rows.nameLength >>> ROW_BYTES_SHIFT);
       if (!visit()) return;
-      if (--left === 0) break;
+      if (++rank === end || left <= 0) break;
     }
   }
 }

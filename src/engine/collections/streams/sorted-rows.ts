@@ -57,6 +57,7 @@ export class SortedRows extends List {
     const { tree } = this;
     this.isFound = this.#hasRow = false;
     if (tree.count === 0) return 0;
+    this.store.parts.willCopy(this.draft.out.length);
     const kind = this.draft.out.bytes[0];
     const before = this.#seekLeaf(Math.min(this.#likelyRanks[kind], tree.count - 1));
     // Groups and consumers come first, and are few.

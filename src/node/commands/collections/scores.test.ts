@@ -2,6 +2,7 @@ import { strictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { it } from 'vitest';
 import { EFFORT } from '../../../../test/harness/effort.ts';
+import { NodeWorld } from '../../../../test/harness/simulated/node.ts';
 import { parseDouble } from '../../request/doubles.ts';
 import { Arguments, requestOf } from '../../request/request.ts';
 import { parseScore } from './scores.ts';
@@ -21,3 +22,13 @@ it('reads a plain decimal score exactly as the general parser does', () => {
     { numRuns: 3000 * EFFORT },
   );
 });
+
+it.each(['1e400', '1e-400', `0x${'1'.repeat(300)}`])(
+  'SORT refuses weight %#, which is out of range',
+  (weight) => {
+    const { mainClient } = new NodeWorld();
+    mainClient.ask(['RPUSH', 'list', weight]);
+    mainClient.ask(['SORT', 'list']);
+    strictEqual(mainClient.replies.at(-1), "ERR One or more scores can't be converted into double");
+  },
+);

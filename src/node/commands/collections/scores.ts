@@ -32,9 +32,9 @@ function simpleNumber(bytes: Uint8Array, start: number, end: number): number {
 }
 
 /** The same as `parseDouble`, but faster for plain decimals. */
-export function doubleOf(bytes: Uint8Array, start: number, end: number): number {
+export function doubleOf(bytes: Uint8Array, start: number, end: number, mustFit = false): number {
   const simple = simpleNumber(bytes, start, end);
-  return Number.isNaN(simple) ? parseDouble(bytes, start, end) : simple;
+  return Number.isNaN(simple) ? parseDouble(bytes, start, end, mustFit) : simple;
 }
 
 /** Like `doubleOf`, for an argument. */
@@ -44,9 +44,7 @@ export function doubleIn(call: Arguments, index: number): number {
 
 /** Parses a score. Returns NaN if it is invalid, overflows or underflows. */
 export function parseScore(call: Arguments, index: number): number {
-  const { bytes, starts, ends } = call;
-  const simple = simpleNumber(bytes, starts[index], ends[index]);
-  return Number.isNaN(simple) ? parseDouble(bytes, starts[index], ends[index], true) : simple;
+  return doubleOf(call.bytes, call.starts[index], call.ends[index], true);
 }
 
 /** Like `parseScore`, but replies with an error when it returns NaN. */

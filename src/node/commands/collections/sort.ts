@@ -1,5 +1,11 @@
 /** `SORT` and `SORT_RO`. */
-import { TYPE, type Collection, type Domain, type Engine } from '../../../engine/index.ts';
+import {
+  KEY_LENGTH_MAX,
+  TYPE,
+  type Collection,
+  type Domain,
+  type Engine,
+} from '../../../engine/index.ts';
 import {
   writeArrayHeader,
   writeBulk,
@@ -103,6 +109,7 @@ function lookUp({ engine, domain }: Keys, pattern: Buffer, element: Buffer): Buf
   const arrow = pattern.indexOf(FIELD_ARROW, star + 1);
   const hasField = arrow !== -1 && arrow + FIELD_ARROW.length < pattern.length;
   const end = hasField ? arrow : pattern.length;
+  if (end - 1 + element.length > KEY_LENGTH_MAX) return undefined;
   const key = Buffer.concat([pattern.subarray(0, star), element, pattern.subarray(star + 1, end)]);
   const ref = engine.find(domain, key, 0, key.length);
   if (ref === 0) return undefined;
@@ -155,7 +162,7 @@ class Pace {
 function numberIn(bytes: Uint8Array, start: number, length: number): number {
   if (length === 0) return 0;
   const end = start + length;
-  return doubleOf(bytes, runEnd(bytes, start, end, SPACES), end);
+  return doubleOf(bytes, runEnd(bytes, start, end, SPACES), end, true);
 }
 
 interface Sorting {
@@ -315,7 +322,7 @@ function* eachResult(
     for (const pattern of options.gets) {
       const result = lookUp(keys, pattern, element);
       visit(result, 0, result?.length ?? 0);
-      if (pace.isDue(pattern.length + (result?.length ?? 0))) yield;
+      if (pace.isDue(pattern.length + length + (result?.length ?? 0))) yield;
     }
   }
   return true;

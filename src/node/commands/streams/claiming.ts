@@ -9,8 +9,9 @@ import {
 import { invariant } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { sizeAt } from '../../exec/growth.ts';
+import { editsTogether } from '../../exec/items.ts';
 import { evictFor, reserveMemory } from '../../exec/reservations.ts';
-import type { Work } from '../../exec/work.ts';
+import { BYTES_AT_ONCE, type Work } from '../../exec/work.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { reservedFor } from '../collections/access.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
@@ -27,8 +28,11 @@ import {
 import { writeId } from './ids.ts';
 import { ENTRY_FRAMING_BYTES, writeEntry, writtenBytes } from './replies.ts';
 
-/** The most entries that one step examines. */
-export const CLAIMED_TOGETHER = 64;
+const CLAIMED_TOGETHER = 64;
+
+/** Fewer if the old or the new consumer may have a long name, which each entry holds. */
+export const claimedTogether = (call: Call): number =>
+  editsTogether(call, Math.min(CLAIMED_TOGETHER, Math.ceil(BYTES_AT_ONCE / (call.length(3) || 1))));
 
 /**
  * Visits the next entries to claim, and those to drop because the stream no longer has them. The stream
@@ -42,6 +46,8 @@ export type Walk = (
 export interface Claim {
   /** Starts at the first entry. */
   readonly walk: () => Walk;
+  /** The most entries that one step examines. */
+  readonly together: number;
   /** The most entries that it takes, and how often it may take one. */
   readonly countMax: number;
   readonly repeatsMax: number;
@@ -58,15 +64,15 @@ const GONE = 'a stream was evicted while its entries were being claimed';
 
 /** The group must exist. Returns the number of entries written; undefined after an error reply. */
 export function* claimAll(call: Call, node: NodeParts, claim: Claim): Work<number | undefined> {
-  const { lastId, countMax } = claim;
-  const isSmall = countMax <= CLAIMED_TOGETHER;
+  const { lastId, countMax, together } = claim;
+  const isSmall = countMax <= together;
   if (!isSmall) yield;
   if (!fitsBounds(call, node, claim) && !(yield* settle(call, node, claim))) return undefined;
   if (isSmall && !reserveRows(call, 1, 3, countMax)) return undefined;
   const walk = claim.walk();
   let count = 0;
   for (; ; yield) {
-    if (!isSmall) evictFor(call, bytesOf(call, CLAIMED_TOGETHER));
+    if (!isSmall) evictFor(call, bytesOf(call, together));
     const edit = editGroup(call, 1, 2);
     invariant(edit !== undefined, GONE);
     const { group } = edit;
@@ -107,13 +113,12 @@ const bytesOf = (call: Call, rows: number): number => reservedFor(rowBytes(call,
 function fitsBounds(
   call: Call,
   node: NodeParts,
-  { countMax, repeatsMax, isOnlyIds }: Claim,
+  { countMax, repeatsMax, isOnlyIds, together }: Claim,
 ): boolean {
   const entriesBytes = isOnlyIds ? 0 : sizeAt(call, 1) * repeatsMax;
   if (entriesBytes + countMax * ENTRY_FRAMING_BYTES > node.clientMemory.replyBytesMax) return false;
   return (
-    countMax <= CLAIMED_TOGETHER ||
-    call.engine.allocator.claimBytes(call.domain, bytesOf(call, countMax))
+    countMax <= together || call.engine.allocator.claimBytes(call.domain, bytesOf(call, countMax))
   );
 }
 

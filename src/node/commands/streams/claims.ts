@@ -7,7 +7,7 @@ import { ERRORS } from '../../exec/errors.ts';
 import { bytesOfArguments, limitOf } from '../../exec/growth.ts';
 import { begun, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { claimAll, CLAIMED_TOGETHER, type Walk } from './claiming.ts';
+import { claimAll, claimedTogether, type Walk } from './claiming.ts';
 import { ofStream } from './entries.ts';
 import { failNoGroup, openGroup, pendingBytes, rowBytes } from './group-access.ts';
 import { replaceHeader } from './group-delivery.ts';
@@ -87,10 +87,11 @@ function* claimNamed(call: Call, node: NodeParts, idleMs: number): Work {
   for (; end < call.count && parseId(call, end, id); end++) if (end % STEP_ITEMS === 0) yield;
   const options = parseClaim(call, end);
   if (options === undefined) return;
+  const together = claimedTogether(call);
   const walk = (): Walk => {
     let at = FIRST_ID;
     return (group, visit) => {
-      const [last, stepEnd] = [Math.min(end, at + CLAIMED_TOGETHER), call.out.length + STEP_BYTES];
+      const [last, stepEnd] = [Math.min(end, at + together), call.out.length + STEP_BYTES];
       for (; at < last && call.out.length < stepEnd; at++) {
         parseId(call, at, id);
         const pending = findPending(call.engine.collections.stream, group, id);
@@ -106,7 +107,13 @@ function* claimNamed(call: Call, node: NodeParts, idleMs: number): Work {
   const { out } = call;
   const [start, countMax] = [out.length, end - FIRST_ID];
   // An id can be named many times, and its entry is returned as often.
-  const count = yield* claimAll(call, node, { ...options, walk, countMax, repeatsMax: countMax });
+  const count = yield* claimAll(call, node, {
+    ...options,
+    walk,
+    together,
+    countMax,
+    repeatsMax: countMax,
+  });
   if (count !== undefined) replaceHeader(out, start, start, () => writeArrayHeader(out, count));
 }
 
@@ -157,11 +164,12 @@ function* claimFrom(
 ): Work {
   /** The cursor; 0-0 when the scan is complete. */
   let next = first;
+  const together = claimedTogether(call);
   const walk = (): Walk => {
     let [attempts, taken] = [0, 0];
     next = first;
     return (group, visit) => {
-      const [last, stepEnd] = [attempts + CLAIMED_TOGETHER, call.out.length + STEP_BYTES];
+      const [last, stepEnd] = [attempts + together, call.out.length + STEP_BYTES];
       for (const pending of pendingFrom(call.engine.collections.stream, group, next)) {
         next = pending.id;
         if (attempts === count * ATTEMPTS_FACTOR || taken === count) return false;
@@ -184,7 +192,7 @@ function* claimFrom(
     writeId((dropped ??= new OutputBuffer(256)), id);
     droppedCount++;
   };
-  const claim = { walk, countMax, repeatsMax: 1, isOnlyIds, onDropped };
+  const claim = { walk, together, countMax, repeatsMax: 1, isOnlyIds, onDropped };
   const claimed = yield* claimAll(call, node, claim);
   if (claimed === undefined) return;
   replaceHeader(out, start, start, () => {

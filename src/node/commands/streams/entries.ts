@@ -18,7 +18,6 @@ import { bytesFrom, edit, editExisting, open, openToWrite } from '../collections
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
 import { lacksRoom, makeRoom } from '../../exec/reservations.ts';
 import type { Rest } from '../../exec/work.ts';
-import { isLongRequest } from '../../exec/work.ts';
 import { BLOCK_BYTES, finish, removeEntries } from './access.ts';
 import { idIn, idsIn, writeId, type WantedId } from './ids.ts';
 import { parseTrim, surplusOf } from './trimming.ts';
@@ -99,9 +98,9 @@ function xlen(call: Call): void {
 
 const xdel = overItems({
   parse: itemsFrom(2),
-  // The ids are not checked if the stream is missing.
-  check: (call, from, to) =>
-    !isLongRequest(call) ||
+  // The ids are not checked if the stream is missing, and `run` checks those of a single step.
+  check: (call, from, to, _items, isOneStep) =>
+    isOneStep ||
     !openToWrite(call, 1, call.engine.collections.stream) ||
     idsIn(call, from, to) !== undefined,
   run: removeIds,

@@ -12,7 +12,6 @@ export const pendingBytes = (nameLength: number): number => ROW_BYTES + 2 * name
 
 /** A copy of an argument. For a short name it costs less than a `Buffer` or a view. */
 export function nameIn(call: Call, index: number): Uint8Array {
-  call.announceCopies(index);
   const name = new Uint8Array(call.length(index));
   copyBytes(call.bytes, call.starts[index], name, 0, name.length);
   return name;

@@ -22,7 +22,7 @@ import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
-import { isLongRequest, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
+import { STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import { ofStream } from './entries.ts';
@@ -36,11 +36,9 @@ const LOOKED_UP_TOGETHER = 16;
 
 const xack = overItems({
   parse: itemsFrom(3),
-  // The ids are not checked if the group is missing.
-  check: (call, from, to) =>
-    !isLongRequest(call) ||
-    openGroup(call, 1, 2) === undefined ||
-    idsIn(call, from, to) !== undefined,
+  // The ids are not checked if the group is missing, and `run` checks those of a single step.
+  check: (call, from, to, _items, isOneStep) =>
+    isOneStep || openGroup(call, 1, 2) === undefined || idsIn(call, from, to) !== undefined,
   run(call, _node: NodeParts, from, to) {
     const group = openGroup(call, 1, 2);
     const ids = group && idsIn(call, from, to);
