@@ -138,25 +138,26 @@ test('a stream id has at most 127 characters', () => {
   expect(mainClient.replies).toEqual([refused, '1-1', refused, '2-0']);
 });
 
-const HUGE = 'm'.repeat(600_000);
-const repeated = (...words: string[]): string[] => Array.from({ length: 96 }, () => words).flat();
+const HUGE = 'm'.repeat(4_200_000);
+const LONG_NAME = 'c'.repeat(600_000);
+const repeated = (...words: string[]): string[] => Array.from({ length: 400 }, () => words).flat();
 const STREAM = [
   ['XADD', 'k', '1-1', 'a', 'b'],
   ['XGROUP', 'CREATE', 'k', 'g', '0'],
-  ['XREADGROUP', 'GROUP', 'g', HUGE, 'STREAMS', 'k', '>'],
+  ['XREADGROUP', 'GROUP', 'g', LONG_NAME, 'STREAMS', 'k', '>'],
 ];
 
 test.each([
   ['ZADD', [['ZADD', 'k', '1', HUGE]], ['k', ...repeated('0', 'a', '5', 'a')], '1'],
   ['HSET', [['HSET', 'k', 'f', HUGE]], ['k', ...repeated('a', '1')], '1'],
   ['SREM', [['SADD', 'k', 'a', HUGE]], ['k', ...repeated('a')], '1'],
-  ['XCLAIM', STREAM, ['k', 'g', 'c', '99999999', ...repeated('1-1')], ''],
-  ['XACK', STREAM, ['k', 'g', ...repeated('1-1')], '1'],
+  ['XCLAIM', STREAM, ['k', 'g', 'c', '99999999', ...repeated('1-1').slice(0, 24)], ''],
+  ['XACK', STREAM, ['k', 'g', ...repeated(...Array<string>(8).fill('1-1'))], '1'],
   [
     'SORT',
     [['RPUSH', 'k', HUGE]],
     ['k', 'BY', 'none', ...repeated('GET', '*'), 'STORE', 'k'],
-    '96',
+    '400',
   ],
 ])('a short %s beside a huge element takes many steps', (name, setUp, words, reply) => {
   const world = new NodeWorld({ tickUs: 1 });
@@ -197,7 +198,7 @@ test('looking up a huge name can send a busy notice, once a heartbeat is overdue
   ask('XGROUP', 'DELCONSUMER', 'k', 'g', 'c');
   ask('XGROUP', 'CREATECONSUMER', 'k', 'g', 'c');
   expect(continues).not.toHaveBeenCalled();
-  ask('XGROUP', 'DELCONSUMER', 'k', 'g', HUGE.slice(0, 300_000));
+  ask('XGROUP', 'DELCONSUMER', 'k', 'g', LONG_NAME);
   expect(continues).toHaveBeenCalled();
   for (const [nowUs] of continues.mock.calls) expect(nowUs).toBeLessThan(Number.MAX_VALUE);
 });

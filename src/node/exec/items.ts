@@ -63,6 +63,9 @@ const CERTAIN_SHARE = 8 / 9;
 
 const LENGTH_DIGITS_MAX = 10;
 
+/** Moving this takes about 12 ms. A lower limit would slow the collections that have no huge element. */
+const MOVED_BYTES_MAX = 32 * BYTES_AT_ONCE;
+
 /** The parser for items without options. */
 export function itemsFrom(first: number, width = 1): (call: Call) => Items | undefined {
   const items = { first, width };
@@ -81,7 +84,7 @@ export function overItems<Node extends ItemsHost, Options extends Items>(
     const { first, end = call.count, width } = options;
     const isLong =
       isLongRequest(call) ||
-      (end - first > width && end - first > editsTogether(call, Infinity) * width) ||
+      (end - first > width && editsTogether(call, (end - first) / width) * width < end - first) ||
       (call.command?.deniesOom === true && lacksRoom(call, ownGrowthOf(call, call.command))) ||
       (replyBytesOf !== undefined &&
         replyBytesOf(call, first, end) > Math.min(BYTES_AT_ONCE, node.clientMemory.replyBytesMax));
@@ -177,10 +180,11 @@ function* runFrom<Node extends ItemsHost, Options extends Items>(
 export function editsTogether(call: Call, most: number): number {
   const { command, engine } = call;
   const { hugeBytesMax } = engine.collections.store.parts;
-  const ref = hugeBytesMax > 0 && command?.isWrite === true && command.hasOneKey ? call.find(1) : 0;
+  if (hugeBytesMax * most <= MOVED_BYTES_MAX) return most;
+  const ref = command?.isWrite === true && command.hasOneKey ? call.find(1) : 0;
   if (ref === 0 || !engine.arena.isCollection(ref)) return most;
   const movedBytes = Math.min(hugeBytesMax, engine.arena.recordBytes(ref));
-  return Math.min(most, Math.ceil(BYTES_AT_ONCE / movedBytes));
+  return Math.min(most, Math.ceil(MOVED_BYTES_MAX / movedBytes));
 }
 
 function endOfStep(call: Call, { end = call.count, width }: Items, from: number): number {

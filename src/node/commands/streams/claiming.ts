@@ -30,9 +30,11 @@ import { ENTRY_FRAMING_BYTES, writeEntry, writtenBytes } from './replies.ts';
 
 const CLAIMED_TOGETHER = 64;
 
-/** Fewer if the old or the new consumer may have a long name, which each entry holds. */
-export const claimedTogether = (call: Call): number =>
-  editsTogether(call, Math.min(CLAIMED_TOGETHER, Math.ceil(BYTES_AT_ONCE / (call.length(3) || 1))));
+/** The most entries that one step examines. Each holds the new consumer's name. */
+export function claimedTogether(call: Call): number {
+  const most = Math.ceil(BYTES_AT_ONCE / (call.length(3) || 1));
+  return editsTogether(call, Math.min(CLAIMED_TOGETHER, most));
+}
 
 /**
  * Visits the next entries to claim, and those to drop because the stream no longer has them. The stream
@@ -46,7 +48,7 @@ export type Walk = (
 export interface Claim {
   /** Starts at the first entry. */
   readonly walk: () => Walk;
-  /** The most entries that one step examines. */
+  /** See `claimedTogether`. */
   readonly together: number;
   /** The most entries that it takes, and how often it may take one. */
   readonly countMax: number;

@@ -91,10 +91,13 @@ function* claimNamed(call: Call, node: NodeParts, idleMs: number): Work {
   const walk = (): Walk => {
     let at = FIRST_ID;
     return (group, visit) => {
-      const [last, stepEnd] = [Math.min(end, at + together), call.out.length + STEP_BYTES];
+      const last = Math.min(end, at + together);
+      let stepEnd = call.out.length + STEP_BYTES;
       for (; at < last && call.out.length < stepEnd; at++) {
         parseId(call, at, id);
         const pending = findPending(call.engine.collections.stream, group, id);
+        // The lookup has copied the name.
+        stepEnd -= pending?.consumer.length ?? 0;
         const isThere = find(call, id);
         const isTaken = pending
           ? !isThere || !isTooYoung(call, pending, idleMs)
@@ -169,12 +172,14 @@ function* claimFrom(
     let [attempts, taken] = [0, 0];
     next = first;
     return (group, visit) => {
-      const [last, stepEnd] = [attempts + together, call.out.length + STEP_BYTES];
+      const last = attempts + together;
+      let stepEnd = call.out.length + STEP_BYTES;
       for (const pending of pendingFrom(call.engine.collections.stream, group, next)) {
         next = pending.id;
         if (attempts === count * ATTEMPTS_FACTOR || taken === count) return false;
         if (attempts === last || call.out.length >= stepEnd) return true;
         attempts++;
+        stepEnd -= pending.consumer.length;
         const isThere = find(call, next);
         if (isThere && isTooYoung(call, pending, idleMs)) continue;
         taken++;
