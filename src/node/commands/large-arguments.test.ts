@@ -202,3 +202,12 @@ test('looking up a huge name can send a busy notice, once a heartbeat is overdue
   expect(continues).toHaveBeenCalled();
   for (const [nowUs] of continues.mock.calls) expect(nowUs).toBeLessThan(Number.MAX_VALUE);
 });
+
+test('XACK in steps counts as one read', () => {
+  const { mainClient } = new NodeWorld();
+  const ask = mainClient.asker(1000);
+  ask('XGROUP', 'CREATE', 'k', 'g', '0', 'MKSTREAM');
+  ask('XACK', 'k', 'g', ...Array<string>(5000).fill('1-1'));
+  ask('INFO', 'stats');
+  expect(mainClient.replies.at(-1)).toContain('keyspace_hits:1\r\n');
+});

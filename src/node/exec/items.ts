@@ -119,7 +119,10 @@ function* runInSteps<Node extends ItemsHost, Options extends Items>(
   let [bytes, replyBytes, stepBytesMax] = [0, 0, 0];
   for (let from = first, to = first; from < end; from = to, yield) {
     to = endOfStep(call, options, from);
+    const { hits, misses } = domain;
     if (check?.(call, from, to, options, false) === false) return;
+    // `run` counts the read.
+    Object.assign(domain, { hits, misses });
     bytes += bytesOf(call, from, to, options);
     stepBytesMax = Math.max(stepBytesMax, call.ends[to - 1] - call.starts[from]);
     replyBytes += replyBytesOf?.(call, from, to) ?? 0;
