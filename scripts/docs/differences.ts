@@ -138,7 +138,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - A blocking command that is woken behind hundreds of other clients of its key: 0.1 to 0.2 ms for a thousand popped elements, and 0.8 ms for a thousand stream entries.
 - Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
 - Copying, checking, parsing or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`. Evicting small keys for a write of up to 1 MiB (4 MiB if most keys are large), or for one that had to wait while it evicted: about 13 ms for each megabyte, and up to 50 ms with values of a few bytes.
-- Moving a large element for each of the other items of the request that adds it, if that request is below 4 MiB: about 0.1 ms for each megabyte and item. Delivering or claiming an entry for a consumer with a very long name: 25 to 60 ms for each megabyte of the name.
+- Editing a collection that a raised \`*-max-listpack-*\` setting keeps in one piece: about 0.1 ms for each of its megabytes and each item. Delivering, claiming or acknowledging an entry for a consumer with a very long name: 25 to 60 ms for each megabyte of the name.
 - The values below 64 KiB in an \`MGET\` that consists mostly of larger ones: 1 to 4 ms for each megabyte.
 - Large elements that a write names, as in \`HEXPIRE\`, that \`XREADGROUP\` delivers after it has blocked, or that \`SPOP\` draws among small ones: 1 to 5 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.

@@ -50,7 +50,7 @@ export interface EngineOptions {
   pages?: Pages | undefined;
   onRemoval?: RemovalListener;
   onFieldsExpired?: FieldsListener;
-  /** Called before an edit of a collection that may move a huge element. It must not use the engine. */
+  /** Called before an edit of a collection copies a huge element. It must not use the engine. */
   onHugeEdit?: () => void;
   /** Optional, so that an engine without an observer pays nothing. */
   records?: RecordObserver;

@@ -49,6 +49,7 @@ export {
   growthOfEdits,
   newId,
   ownedFrom,
+  ownerBytesMax,
   pendingFrom,
   putHalf,
   SortedSet,

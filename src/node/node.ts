@@ -187,8 +187,6 @@ export class CacheNode implements NodeParts {
       },
       onFieldsExpired: (domain, ref) => this.#fieldsExpired(domain, ref),
       onHugeEdit: () => {
-        // A replica times its frames itself, and sends their notices.
-        if (this.engine.isApplying) return;
         this.turn.checkNext();
         this.atomic.checkNext();
         this.cluster?.atomicContinues(runtime.clock.monotonicUs(), this.settings.scriptHardMsMax);

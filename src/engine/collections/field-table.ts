@@ -125,7 +125,7 @@ export class FieldTable extends Collection {
       return false;
     }
     if (isThere) parts.splice(tree.leaf, this.at, this.end - this.at, packedBytes);
-    else this.#append(packedBytes);
+    else this.#append(bytes, start, length, packedBytes);
     const { octets } = parts;
     const at = parts.start + this.at;
     const valueHeadAt = putNameHead(octets, at, this.#tag, length, this.#hash);
@@ -138,26 +138,25 @@ export class FieldTable extends Collection {
   }
 
   /** Opens a gap for the element that the lookup missed, at `at` in the current part. */
-  #append(packedBytes: number): void {
+  #append(bytes: Uint8Array, start: number, length: number, packedBytes: number): void {
     const { tree } = this;
     const { parts } = this.store;
     if (tree.top === 0) tree.leaf = tree.top = parts.make(0, packedBytes);
     const used = parts.used(tree.leaf);
     const isApart =
-      used + packedBytes > FIELD_PART_BYTES_MAX && tree.depth > 0 && tree.leafCount === 1;
+      used + packedBytes > FIELD_PART_BYTES_MAX && this.isLarge && tree.leafCount === 1;
     tree.counted(1);
-    if (isApart && this.#addPart(packedBytes)) return;
+    if (isApart && this.#addPart(this.soughtHash(bytes, start, length) >>> 0, packedBytes)) return;
     this.at = used;
     parts.splice(tree.leaf, used, 0, packedBytes, tree.depth > 0 ? SPARE_BYTES : 0);
   }
 
   /** Opens the gap in a new part, to avoid copying the current part's one large element. */
-  #addPart(packedBytes: number): boolean {
+  #addPart(hash: number, packedBytes: number): boolean {
     const { tree } = this;
     const { parts } = this.store;
     this.read(0);
     const other = this.nameHash();
-    const hash = this.#hash >>> 0;
     if (other === hash) return false;
     const leaf = parts.make(packedBytes);
     if (hash > other) tree.insertAfter(leaf, 1, middleOf(other, hash));

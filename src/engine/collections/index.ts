@@ -57,6 +57,7 @@ export {
   increment,
   newId,
   ownedFrom,
+  ownerBytesMax,
   pendingFrom,
   putHalf,
   seekPendingEnd,

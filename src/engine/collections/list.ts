@@ -23,7 +23,7 @@ const GROWING_ELEMENTS_MIN = 16;
 const GROWTH_SHIFT = 2;
 /** Inner parts are numerous, so each gets little spare capacity. */
 const INNER_SPARE_BYTES_MAX = 256;
-/** The most that can be added to a part so that one split restores its limit. */
+/** The most that is added to a part in one splice, so that one split usually restores its limit. */
 const INSERTED_BYTES_MAX = 1536;
 /** Reinserting one element costs as much as removing this many, which go by whole parts. */
 const REMOVED_FOR_ONE_KEPT = 32;
@@ -51,11 +51,15 @@ export class List extends Sequence {
     const { leaf } = tree;
     const used = parts.used(leaf);
     tree.counted(1);
-    if (isAtEnd && used > 0 && used + bytesAdded > LIST_PART_BYTES_MAX) {
-      this.#addPart(rank === 0, bytes, start, length);
+    const at = isAtEnd ? (rank === 0 ? 0 : used) : this.at;
+    // Within the list a full part is split instead, unless that would copy its one large element.
+    const isApart = isAtEnd
+      ? used > 0 && used + bytesAdded > LIST_PART_BYTES_MAX
+      : at === 0 && used > LIST_PART_BYTES_MAX;
+    if (isApart) {
+      this.#addPart(at === 0, isAtEnd, bytes, start, length);
       return;
     }
-    const at = isAtEnd ? (rank === 0 ? 0 : used) : this.at;
     const spare = spareFor(count, used + bytesAdded, bytesAdded);
     parts.splice(leaf, at, 0, bytesAdded, isAtEnd ? spare : Math.min(spare, INNER_SPARE_BYTES_MAX));
     pack(parts.octets, parts.start + at, bytes, start, length);
@@ -63,12 +67,18 @@ export class List extends Sequence {
   }
 
   /** Puts an already counted element into a new part before or after the full current one. */
-  #addPart(isFirst: boolean, bytes: Uint8Array, start: number, length: number): void {
+  #addPart(
+    isFirst: boolean,
+    isAtEnd: boolean,
+    bytes: Uint8Array,
+    start: number,
+    length: number,
+  ): void {
     const { tree } = this;
     const { parts } = this.store;
     const bytesAdded = packedBytes(length);
     parts.trim(tree.leaf);
-    const leaf = parts.make(bytesAdded, spareFor(tree.count, bytesAdded, bytesAdded));
+    const leaf = parts.make(bytesAdded, isAtEnd ? spareFor(tree.count, bytesAdded, bytesAdded) : 0);
     parts.select(leaf);
     pack(parts.octets, parts.start, bytes, start, length);
     if (isFirst) tree.insertBefore(leaf, 1, 0);
@@ -91,10 +101,16 @@ export class List extends Sequence {
     const { journal, parts } = this.store;
     const bytesEach = packedBytes(length);
     const together = Math.max(1, Math.floor(INSERTED_BYTES_MAX / bytesEach));
-    for (let first = 0; first < count; first += together) {
-      const added = Math.min(together, count - first);
+    for (let first = 0, added; first < count; first += added) {
       if (rank + first > 0) this.seek(rank + first - 1);
       else this.begin();
+      const isBesideLarge = this.leafBytes > LIST_PART_BYTES_MAX;
+      added = isBesideLarge ? 1 : Math.min(together, count - first);
+      if (isBesideLarge) {
+        prepare(first);
+        this.insert(rank + first, bytes, 0, length);
+        continue;
+      }
       const { end } = this;
       tree.counted(added);
       const spare = spareFor(tree.count, this.leafBytes + added * bytesEach, bytesEach);
@@ -289,14 +305,15 @@ export class List extends Sequence {
     journal.put(octets, nameStart, nameLength, octets, 0, 0);
   }
 
-  /** Splits the current leaf, if it has several elements. */
+  /** Splits the current leaf, until each part is within the limit or has one element. */
   #split(): void {
     const { tree } = this;
     const { parts } = this.store;
     const { leaf, leafCount } = tree;
-    if (leafCount < 2) return;
+    const used = parts.used(leaf);
+    if (leafCount < 2 || used <= LIST_PART_BYTES_MAX) return;
+    const { rank } = tree;
     this.enter();
-    const used = this.leafBytes;
     let kept = 0;
     do {
       this.read(this.end);
@@ -307,6 +324,11 @@ export class List extends Sequence {
     parts.move(leaf, cut, next, 0, used - cut);
     parts.trim(leaf);
     tree.insertAfter(next, leafCount - kept, 0);
+    if (Math.max(cut, used - cut) <= LIST_PART_BYTES_MAX) return;
+    for (const first of [rank + kept, rank]) {
+      tree.seekRank(first);
+      this.#split();
+    }
   }
 }
 

@@ -32,8 +32,10 @@ const SIZE_STEP_MAX = 1024;
 /** A shrinking part is reallocated once over a quarter, and more than this, is unused. */
 const UNUSED_BYTES_KEPT = 64;
 
-/** An edit of a larger part may move so much that it takes long. */
+/** Copying more than this takes long. The cursors give such an element a part of its own. */
 const HUGE_BYTES = 256 * 1024;
+/** The gap that a huge part begins with, so that its head can grow by a field's expiry time. */
+const HUGE_GAP_BYTES = 16;
 
 /** A copy of a part's contents, in an array that may hold others. */
 export interface SavedPart {
@@ -58,12 +60,8 @@ export class Parts {
   end = 0;
   /** Bytes allocated minus bytes freed during the current edit. */
   balance = 0;
-  /** The number of parts that are huge, because one of their elements is. */
-  hugeCount = 0;
   /** Ensures space for a record of this size, without evicting. */
   readonly provide: (bytes: number) => void;
-  /** The same number, by the leading zeros of their capacity. */
-  readonly #hugeCounts = new Int32Array(32);
   readonly #onHugeEdit: (() => void) | undefined;
   readonly #arena: Arena;
   readonly #tables: TableMemory;
@@ -83,11 +81,6 @@ export class Parts {
     this.#arena = arena;
     this.#tables = tables;
     this.provide = provide;
-  }
-
-  /** The size of the largest huge part, rounded down to a power of two; 0 if there is none. */
-  get hugeBytesMax(): number {
-    return this.hugeCount === 0 ? 0 : 2 ** (31 - this.#hugeCounts.findIndex((count) => count > 0));
   }
 
   /** Call before up to this many bytes of elements are copied or moved. */
@@ -114,7 +107,7 @@ export class Parts {
   /** Frees a part of a deleted collection, without changing `balance`. */
   drop(part: number): void {
     if (this.watcher !== undefined) this.watcher.seen(part);
-    this.#freeRecord(this.#refOf(part));
+    this.#arena.free(this.#refOf(part));
     this.#put(part, FREE | this.#free);
     this.#free = part;
   }
@@ -204,7 +197,6 @@ export class Parts {
       this.#reallocate(part, at, removed, added, spare);
       return;
     }
-    this.willCopy(length);
     const gap = arena.next(ref) | 0;
     const behind = used - at - removed;
     // Move the shorter side if it has space. Otherwise give all space to the growing end.
@@ -215,6 +207,7 @@ export class Parts {
     const octets = arena.octets(ref);
     const from = arena.keyStart(ref) + gap;
     const shift = newGap - gap;
+    this.willCopy((shift === 0 ? 0 : at) + added + (shift + growth === 0 ? 0 : behind));
     if (shift < 0 && at > 0) moveBytes(octets, from, from + shift, at);
     if (shift + growth !== 0 && behind > 0) {
       moveBytes(octets, from + at + removed, from + shift + at + added, behind);
@@ -262,15 +255,9 @@ export class Parts {
       rest,
     );
     this.balance -= arena.placeBytes(from);
-    this.#freeRecord(from);
+    arena.free(from);
     this.#put(part, ref);
     this.#selectRecord(ref);
-  }
-
-  #freeRecord(ref: number): void {
-    const capacity = this.#arena.valueLength(ref);
-    if (capacity > HUGE_BYTES) this.#countHuge(capacity, -1);
-    this.#arena.free(ref);
   }
 
   /** Moves bytes to another part at `toAt`, extending that part if it is too short. */
@@ -295,8 +282,7 @@ export class Parts {
     for (const number of this.#numbers) this.#tables.give(number);
     this.#tables.bytesOfOthers -= this.#numbers.length * CHUNK_BYTES;
     this.#numbers.length = 0;
-    this.#chunks.length = this.hugeCount = 0;
-    this.#hugeCounts.fill(0);
+    this.#chunks.length = 0;
     this.#free = 0;
     this.#count = 1;
   }
@@ -310,14 +296,9 @@ export class Parts {
     arena.setOlder(ref, part);
     arena.setNewer(ref, length);
     this.balance += bytes;
-    if (capacity > HUGE_BYTES) this.#countHuge(capacity, 1);
+    if (length + spare > HUGE_BYTES) arena.setNext(ref, HUGE_GAP_BYTES);
     this.willCopy(length);
     return ref;
-  }
-
-  #countHuge(capacity: number, change: number): void {
-    this.hugeCount += change;
-    this.#hugeCounts[Math.clz32(capacity)] += change;
   }
 
   #refOf(part: number): number {
@@ -347,7 +328,7 @@ export class Parts {
 
 /** The capacity of the smallest size class that holds `length` bytes. */
 function capacityFor(length: number): number {
-  const bytes = length + HEADER_BYTES;
+  const bytes = length + HEADER_BYTES + (length > HUGE_BYTES ? HUGE_GAP_BYTES : 0);
   const sixteenth = 1 << (27 - Math.clz32(bytes));
   const step = Math.min(SIZE_STEP_MAX, Math.max(SIZE_STEP_MIN, sixteenth));
   return ((bytes + step - 1) & -step) - HEADER_BYTES;

@@ -123,7 +123,7 @@ describe('a sorted set in the engine', () => {
   it('keeps its members ordered in every encoding while compaction moves its parts', () => {
     const change = fc.record({
       member: fc.integer({ min: 0, max: 80 }),
-      length: fc.constantFrom(0, 0, 10, 130, 900),
+      length: fc.constantFrom(0, 0, 10, 130, 900, 1100),
       score: fc.oneof(
         fc.constantFrom(0, 1, 2, -1, 1.5, Infinity, -Infinity, 1e300),
         fc.constantFrom(252, 253, 32_767, 32_768, -32_768, -32_769, 2 ** 31 - 1, 2 ** 31),

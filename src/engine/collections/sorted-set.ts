@@ -364,7 +364,11 @@ export class SortedSet extends SortedLeaf {
     else this.#seekMember(bytes, start, length, score);
     if (tree.depth > 1) parts.prefetch(tree.leaf, PART_BYTES_JOINED);
     tree.counted(1);
-    const at = this.#placeOf(score);
+    let at = this.#placeOf(score);
+    if (this.leafBytes > SORTED_PART_BYTES_MAX && isLarge && tree.leafCount === 2) {
+      this.#addLeaf(at === 0, score, packedBytes);
+      at = 0;
+    }
     const used = this.leafBytes + packedBytes;
     // Scores are often timestamps, so let the last part fill up.
     const isHighest = at === this.leafBytes && tree.depth > 0 && tree.keyEnd === Infinity;
@@ -384,6 +388,18 @@ export class SortedSet extends SortedLeaf {
       this.#becomeLarge();
       this.#split(0, false);
     }
+  }
+
+  /** Enters a new leaf for an already counted member, so that the current leaf's one large member is not copied. */
+  #addLeaf(isBefore: boolean, score: number, packedBytes: number): void {
+    const { tree } = this;
+    const { rank } = tree;
+    const ownScore = this.scoreAt(this.leafStart);
+    const leaf = this.store.parts.make(0, packedBytes);
+    if (isBefore) tree.insertBefore(leaf, 1, ownScore);
+    else tree.insertAfter(leaf, 1, score);
+    tree.seekRank(isBefore ? rank : rank + 1);
+    this.enter();
   }
 
   /** Converts the members, which are all in the current leaf, to the large format. */

@@ -148,9 +148,6 @@ const STREAM = [
 ];
 
 test.each([
-  ['ZADD', [['ZADD', 'k', '1', HUGE]], ['k', ...repeated('0', 'a', '5', 'a')], '1'],
-  ['HSET', [['HSET', 'k', 'f', HUGE]], ['k', ...repeated('a', '1')], '1'],
-  ['SREM', [['SADD', 'k', 'a', HUGE]], ['k', ...repeated('a')], '1'],
   ['XCLAIM', STREAM, ['k', 'g', 'c', '99999999', ...repeated('1-1').slice(0, 24)], ''],
   ['XACK', STREAM, ['k', 'g', ...repeated(...Array<string>(8).fill('1-1'))], '1'],
   [
@@ -159,26 +156,29 @@ test.each([
     ['k', 'BY', 'none', ...repeated('GET', '*'), 'STORE', 'k'],
     '400',
   ],
-])('a short %s beside a huge element takes many steps', (name, setUp, words, reply) => {
-  const world = new NodeWorld({ tickUs: 1 });
-  // Only a namespace of one shard allows the patterns of `SORT`.
-  world.leader.push('tenants', {
-    ...tenantsPush(
-      2,
-      [tenantOf('default', 0), tenantOf('one', 1)],
-      [namespaceOf('default', 'default', 0)],
-    ),
-    oneShard: [{ ...namespaceOf('one', 'default', 1), slot: 7 }],
-  });
-  world.run(50);
-  world.mainClient.ask(['AUTH', 'one', 'any']);
-  const ask = world.mainClient.asker(1000);
-  for (const request of setUp) ask(...request);
-  using steps = vi.spyOn(TimeBudget.prototype, 'countStep');
-  ask(name, ...words);
-  expect(world.mainClient.replies.at(-1)).toBe(reply);
-  expect(steps.mock.calls.length).toBeGreaterThanOrEqual(11);
-});
+])(
+  'a short %s that copies a huge element or name for each item takes many steps',
+  (name, setUp, words, reply) => {
+    const world = new NodeWorld({ tickUs: 1 });
+    // Only a namespace of one shard allows the patterns of `SORT`.
+    world.leader.push('tenants', {
+      ...tenantsPush(
+        2,
+        [tenantOf('default', 0), tenantOf('one', 1)],
+        [namespaceOf('default', 'default', 0)],
+      ),
+      oneShard: [{ ...namespaceOf('one', 'default', 1), slot: 7 }],
+    });
+    world.run(50);
+    world.mainClient.ask(['AUTH', 'one', 'any']);
+    const ask = world.mainClient.asker(1000);
+    for (const request of setUp) ask(...request);
+    using steps = vi.spyOn(TimeBudget.prototype, 'countStep');
+    ask(name, ...words);
+    expect(world.mainClient.replies.at(-1)).toBe(reply);
+    expect(steps.mock.calls.length).toBeGreaterThanOrEqual(11);
+  },
+);
 
 test.each(['XACK k g', 'XDEL k'])('%s in steps changes nothing if an id is invalid', (words) => {
   const start = words.split(' ');

@@ -102,18 +102,20 @@ test.each([
   expect(longestTurn(world, flood)).toBeLessThanOrEqual(requestsMax);
 });
 
-test('a quick command that moves a huge element ends its turn, and can send a busy notice', () => {
+test('a quick command that copies a huge name ends its turn, and can send a busy notice', () => {
   const world = new NodeWorld({ tickUs: TICK_US });
-  world.mainClient.asker(50)('ZADD', 'set', '1', 'm'.repeat(300_000));
+  const ask = world.mainClient.asker(200);
+  const ids = Array.from({ length: 12 }, (_, at) => `${at + 1}-1`);
+  for (const id of ids) ask('XADD', 's', id, 'a', 'b');
+  ask('XGROUP', 'CREATE', 's', 'g', '0');
+  ask('XREADGROUP', 'GROUP', 'g', 'c'.repeat(300_000), 'STREAMS', 's', '>');
   const { runtime, stats } = world.cacheNode;
   const [read, first] = [runtime.clock.monotonicUs.bind(runtime.clock), stats.commands];
   vi.spyOn(runtime.clock, 'monotonicUs').mockImplementation(
     () => read() + 5000 * (stats.commands - first),
   );
   using continues = vi.spyOn(BusyNotice.prototype, 'workContinues');
-  const flood = Array.from({ length: 60 }, (_, at) =>
-    at % 2 === 0 ? ['ZADD', 'set', '0', 'a'] : ['ZREM', 'set', 'a'],
-  );
+  const flood = ids.map((id) => ['XACK', 's', 'g', id]);
   expect(longestTurn(world, flood)).toBeLessThanOrEqual(6);
   expect(continues).toHaveBeenCalled();
 });

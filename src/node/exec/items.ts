@@ -29,6 +29,8 @@ export interface Items {
   readonly end?: number;
   /** The number of arguments of each item. */
   readonly width: number;
+  /** The most items at once, if each costs far more than its size suggests. */
+  readonly together?: number;
 }
 
 type ItemsHost = Pick<WorkHost, 'atomic' | 'clientMemory' | 'suspensions'>;
@@ -63,9 +65,6 @@ const CERTAIN_SHARE = 8 / 9;
 
 const LENGTH_DIGITS_MAX = 10;
 
-/** Moving this takes about 12 ms. A lower limit would slow the collections that have no huge element. */
-const MOVED_BYTES_MAX = 32 * BYTES_AT_ONCE;
-
 /** The parser for items without options. */
 export function itemsFrom(first: number, width = 1): (call: Call) => Items | undefined {
   const items = { first, width };
@@ -81,10 +80,10 @@ export function overItems<Node extends ItemsHost, Options extends Items>(
   return (call, node): Rest => {
     const options = parse(call, node);
     if (options === undefined) return;
-    const { first, end = call.count, width } = options;
+    const { first, end = call.count, width, together } = options;
     const isLong =
       isLongRequest(call) ||
-      (end - first > width && editsTogether(call, (end - first) / width) * width < end - first) ||
+      (together !== undefined && end - first > together * width) ||
       (call.command?.deniesOom === true && lacksRoom(call, ownGrowthOf(call, call.command))) ||
       (replyBytesOf !== undefined &&
         replyBytesOf(call, first, end) > Math.min(BYTES_AT_ONCE, node.clientMemory.replyBytesMax));
@@ -179,20 +178,10 @@ function* runFrom<Node extends ItemsHost, Options extends Items>(
   if (reply !== 'array') reply(call, total, options);
 }
 
-/** Lowers `most` if the command edits a collection in which each edit may move a huge element. */
-export function editsTogether(call: Call, most: number): number {
-  const { command, engine } = call;
-  const { hugeBytesMax } = engine.collections.store.parts;
-  if (hugeBytesMax * most <= MOVED_BYTES_MAX) return most;
-  const ref = command?.isWrite === true && command.hasOneKey ? call.find(1) : 0;
-  if (ref === 0 || !engine.arena.isCollection(ref)) return most;
-  const movedBytes = Math.min(hugeBytesMax, engine.arena.recordBytes(ref));
-  return Math.min(most, Math.ceil(MOVED_BYTES_MAX / movedBytes));
-}
-
-function endOfStep(call: Call, { end = call.count, width }: Items, from: number): number {
+function endOfStep(call: Call, items: Items, from: number): number {
+  const { end = call.count, width, together = STEP_ITEMS } = items;
   const { starts } = call;
-  const last = Math.min(end, from + editsTogether(call, STEP_ITEMS) * width);
+  const last = Math.min(end, from + together * width);
   let to = from + width;
   while (to < last && starts[to] - starts[from] < STEP_BYTES) to += width;
   return to;

@@ -16,7 +16,7 @@ import {
   pinOf,
 } from '../../engine/index.ts';
 import { isRecoverable, OutputBuffer } from '../../base/runtime/index.ts';
-import { editsMaxOf, EffectReader, endOfStep } from './effects.ts';
+import { EffectReader, endOfStep } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
 import type { ReplicationOptions } from './replication-options.ts';
 import type { ShardData } from './shard-data.ts';
@@ -153,7 +153,7 @@ export class DeferredEffects {
       const effects = queue.effects.view();
       for (let at = 0, end; at < effects.length; at = end) {
         if (at > 0) yield;
-        end = endOfStep(effects, at, editsMaxOf(this.#options.spaces.engine));
+        end = endOfStep(effects, at);
         this.#applyStep(queue, effects, at, end);
       }
     }

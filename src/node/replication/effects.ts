@@ -271,42 +271,27 @@ export class EffectReader {
 const STEP_BYTES = 8 * 1024;
 const reader = new EffectReader();
 
-/** The most edits in a step. One usually takes a microsecond, but may move a huge element beside it. */
-export const editsMaxOf = ({ collections }: Engine): number =>
-  collections.store.parts.hugeCount > 0 ? 4 : 2 ** 20;
-
 /** Whether the effects take steps to apply. */
-export function isLongRun(
-  effects: Uint8Array,
-  start: number,
-  end: number,
-  editsMax: number,
-): boolean {
+export function isLongRun(effects: Uint8Array, start: number, end: number): boolean {
   if (end - start > PIECE_BYTES) return true;
-  for (let at = start, edits = 0; at < end;) {
+  for (let at = start; at < end;) {
     at = reader.next(effects, at, end);
     if (at === -1) return false;
-    if (reader.isCostly(effects) || (reader.isEdit && ++edits > editsMax)) return true;
+    if (reader.isCostly(effects)) return true;
   }
   return false;
 }
 
 /** The end of the step that begins at `start`; -1 if it is malformed. A long or costly effect is a step. */
-export function endOfStep(
-  effects: Uint8Array,
-  start: number,
-  editsMax: number,
-  namespaces?: Set<number>,
-): number {
+export function endOfStep(effects: Uint8Array, start: number, namespaces?: Set<number>): number {
   let at = start;
-  for (let edits = 0; at < effects.length && at - start < STEP_BYTES && edits < editsMax;) {
+  while (at < effects.length && at - start < STEP_BYTES) {
     const next = reader.next(effects, at, effects.length);
     if (next === -1) return -1;
     const isAlone = next - at > STEP_BYTES || reader.isCostly(effects);
     if (isAlone && at > start) break;
     namespaces?.add(reader.namespace);
     if (isAlone) return next;
-    if (reader.isEdit) edits++;
     at = next;
   }
   return at;

@@ -28,8 +28,6 @@ export interface FollowerHost {
   readonly deferred: Pick<DeferredEffects, 'take'>;
   /** The domain of a namespace number in an effect. */
   domainOf(namespace: number): Domain | undefined;
-  /** See `editsMaxOf`. */
-  editsMax(): number;
   /** Called before a frame's effects are applied. */
   readonly begin: () => void;
   /** Applies the next effects, `effects[start, end)`; false if they are invalid. */

@@ -29,7 +29,6 @@ const hostOf = (runtime: Runtime, applied: string[] = []) => ({
   rules: FOLLOWER_RULES,
   deferred: { take: () => fail('no work is suspended') },
   domainOf: () => undefined,
-  editsMax: () => Infinity,
   begin() {},
   apply: (_: unknown, effects: Uint8Array, start: number, end: number) => {
     applied.push(Buffer.from(effects.subarray(start, end)).toString());

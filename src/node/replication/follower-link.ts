@@ -429,10 +429,7 @@ export class FollowerLink {
   }
 
   #takeData(table: Uint8Array, effects: Uint8Array): string | undefined {
-    if (
-      this.#host.readers?.isUsed !== true &&
-      !isLongRun(effects, 0, effects.length, this.#host.editsMax())
-    )
+    if (this.#host.readers?.isUsed !== true && !isLongRun(effects, 0, effects.length))
       return this.#takeRows(table, effects, false).next().value;
     const [ownTable, ownEffects] = [new Uint8Array(table), new Uint8Array(effects)];
     return this.#frames?.takeInSteps(this.#takeLong(ownTable, ownEffects), true);
@@ -468,9 +465,7 @@ export class FollowerLink {
       if (offset !== held.backlog.end) return "effects do not continue from this node's offset";
       this.#applying = held.id;
       const isApplied =
-        mayPause &&
-        (this.#host.readers?.isUsed === true ||
-          isLongRun(effects, start, end, this.#host.editsMax()))
+        mayPause && (this.#host.readers?.isUsed === true || isLongRun(effects, start, end))
           ? yield* applyInSteps(this.#host, held, effects.subarray(start, end), this.#reportLacking)
           : this.#applyAtOnce(held, effects, start, end);
       this.#applying = undefined;

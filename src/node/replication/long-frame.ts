@@ -25,10 +25,10 @@ export function* applyInSteps(
   run: Uint8Array,
   onLacking: (held: HeldShard) => void,
 ): Steps<boolean> {
-  const isLong = isLongRun(run, 0, run.length, host.editsMax());
+  const isLong = isLongRun(run, 0, run.length);
   const namespaces = new Set<number>();
   for (let at = 0; at < run.length;) {
-    const end = endOfStep(run, at, Infinity, namespaces);
+    const end = endOfStep(run, at, namespaces);
     if (end === -1 || !host.isValid(held, run, at, end)) return false;
     at = end;
     if (isLong) yield;
@@ -43,7 +43,7 @@ export function* applyInSteps(
     for (let at = 0; at < effects.length;) {
       if (isLong) yield;
       host.begin();
-      const end = isLong ? endOfStep(effects, at, host.editsMax()) : effects.length;
+      const end = isLong ? endOfStep(effects, at) : effects.length;
       const isStored = isLong && (yield* host.storeInSteps(held, effects, at));
       // It would prefetch keys beyond the step, in vain.
       if (!isStored && !host.apply(held, effects.subarray(0, end), at, end)) held.lack();

@@ -29,7 +29,6 @@ import { AckWaits } from './ack-waits.ts';
 import { Arrivals } from './arrivals.ts';
 import { BacklogPool } from './backlog.ts';
 import { DeferredEffects } from './deferred-effects.ts';
-import { editsMaxOf } from './effects.ts';
 import { DeposedReports } from './deposed-reports.ts';
 import type { FollowerHost } from './follower-host.ts';
 import { FollowerLinks } from './follower-links.ts';
@@ -97,7 +96,6 @@ export class Replication {
       readers: options.readers,
       deferred: this.deferred,
       domainOf: (namespace) => spaces.numbered(namespace),
-      editsMax: () => editsMaxOf(spaces.engine),
       begin: () => data.beginBatch(),
       apply: (held, effects, start, end) => data.apply(held, effects, start, end),
       isValid: (held, effects, start, end) => data.isValid(held, effects, start, end),

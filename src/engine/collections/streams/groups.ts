@@ -248,6 +248,14 @@ export function seekPendingEnd(
   return rows.nameStart + NAME_AT;
 }
 
+/** The length of the longest name among the consumers that have pending entries. */
+export function ownerBytesMax({ rows }: Stream, { number, pending }: Group): number {
+  if (pending === 0) return 0;
+  // `owned` rows are sorted by the name's length.
+  rows.seek(rankOfGroup(rows, ROW.owned, number + 1) - 1);
+  return viewOf(rows.octets).getUint32(rows.nameStart + NAME_AT);
+}
+
 /** Starts a draft for a group's row. This prefix sorts before the group's rows of that kind. */
 export function draftOf({ draft }: SortedRows, kind: number, group: number): RowDraft {
   return draft.begin(kind).integer(group);

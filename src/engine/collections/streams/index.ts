@@ -27,6 +27,7 @@ export {
   findPending,
   groupsOf,
   ownedFrom,
+  ownerBytesMax,
   pendingFrom,
   seekPendingEnd,
   UNKNOWN,

@@ -9,7 +9,6 @@ import {
 import { invariant } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { sizeAt } from '../../exec/growth.ts';
-import { editsTogether } from '../../exec/items.ts';
 import { evictFor, reserveMemory } from '../../exec/reservations.ts';
 import { BYTES_AT_ONCE, type Work } from '../../exec/work.ts';
 import type { NodeParts } from '../../node-parts.ts';
@@ -32,8 +31,7 @@ const CLAIMED_TOGETHER = 64;
 
 /** The most entries that one step examines. Each holds the new consumer's name. */
 export function claimedTogether(call: Call): number {
-  const most = Math.ceil(BYTES_AT_ONCE / (call.length(3) || 1));
-  return editsTogether(call, Math.min(CLAIMED_TOGETHER, most));
+  return Math.min(CLAIMED_TOGETHER, Math.ceil(BYTES_AT_ONCE / (call.length(3) || 1)));
 }
 
 /**

@@ -3,8 +3,10 @@ import {
   compareIds,
   consumersOf,
   findConsumer,
+  findGroup,
   GroupEdit,
   ownedFrom,
+  ownerBytesMax,
   seekPendingEnd,
   walkPending,
   type Group,
@@ -21,8 +23,8 @@ import {
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
-import { STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
+import { overItems, replyTotal, type Items } from '../../exec/items.ts';
+import { STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import { replyInSteps } from '../../exec/reading.ts';
 import type { LongReply } from '../../exec/long-reply.ts';
 import { ofStream } from './entries.ts';
@@ -34,8 +36,26 @@ import { haveSameBytes, type OutputBuffer } from '../../../base/runtime/index.ts
 const OWN_SHARE_MIN = 1 / 64;
 const LOOKED_UP_TOGETHER = 16;
 
+const IDS: Items = { first: 3, width: 1 };
+/** So many names of any length cost about as much as a few copies of one. */
+const ACKNOWLEDGED_UNMEASURED = 8;
+
+/** Each acknowledgement copies the name of the entry's owner. */
+function parseIds(call: Call): Items {
+  const { arena, collections } = call.engine;
+  const { stream } = collections;
+  const ref = call.count - IDS.first > ACKNOWLEDGED_UNMEASURED ? call.find(1) : 0;
+  if (ref === 0 || arena.recordBytes(ref) <= STEP_BYTES) return IDS;
+  if (!collections.isOfType(ref, stream.type)) return IDS;
+  stream.open(ref);
+  const group = findGroup(stream, nameIn(call, 2));
+  if (group === undefined) return IDS;
+  const together = Math.ceil(STEP_BYTES / ownerBytesMax(stream, group));
+  return together < STEP_ITEMS ? { ...IDS, together } : IDS;
+}
+
 const xack = overItems({
-  parse: itemsFrom(3),
+  parse: parseIds,
   // The ids are not checked if the group is missing, and `run` checks those of a single step.
   check: (call, from, to, _items, isOneStep) =>
     isOneStep || openGroup(call, 1, 2) === undefined || idsIn(call, from, to) !== undefined,

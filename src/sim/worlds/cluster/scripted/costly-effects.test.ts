@@ -1,6 +1,6 @@
 /** A replica applies short effects in steps too, if they can take long. */
 import assert from 'node:assert/strict';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import {
   FIRST,
   isApplying,
@@ -8,6 +8,7 @@ import {
   World,
   type Request,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
+import { Parts } from '../../../../engine/collections/index.ts';
 import type { NodeOptions } from '../../../../node/index.ts';
 
 const range = <Item>(length: number, itemOf: (at: number) => Item): Item[] =>
@@ -34,7 +35,6 @@ const CHANGES: Record<string, readonly [setUp: Request[], change: Request[]]> = 
     range(20, (at) => ['SET', `{t}${at}`, 'x'.repeat(70_000)]),
     range(20, (at) => ['SETRANGE', `{t}${at}`, '500000', 'y']),
   ],
-  'edits beside a huge element': [[HUGE], EDITS],
 };
 
 /** Sends the change as a transaction, and returns once the replica has applied a part or all of it. */
@@ -73,9 +73,14 @@ describe.each(Object.entries(CHANGES))('%s @all', (_, [setUp, change]) => {
   });
 });
 
-test('edits are applied at once again when the huge element is gone @all', () => {
-  const { replica } = begin([HUGE, HUGE.with(0, 'SREM')], EDITS);
+test('edits beside a huge element do not copy it, on the primary or the replica @all', () => {
+  using copies = vi.spyOn(Parts.prototype, 'willCopy');
+  const { world, replica } = begin([HUGE], EDITS);
   expect(isApplying(replica)).toBe(false);
+  world.untilReplicated();
+  world.expectReplicated();
+  // Each of them has stored it.
+  expect(copies.mock.calls.filter(([bytes]) => bytes >= HUGE[2].length)).toHaveLength(2);
 });
 
 test('a copy first frees the value that it replaces, so that it needs no room for both @all', () => {
