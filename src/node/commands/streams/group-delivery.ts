@@ -16,7 +16,14 @@ import { evictFor } from '../../exec/reservations.ts';
 import { STEP_BYTES, STEP_ITEMS, type Work } from '../../exec/work.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { reservedFor } from '../collections/access.ts';
-import { consumerOf, editGroup, finishGroup, nameIn, openGroup, rowBytes } from './group-access.ts';
+import {
+  consumerOf,
+  editGroup,
+  finishGroup,
+  nameIn,
+  openGroup,
+  pendingBytes,
+} from './group-access.ts';
 import { idBuffer, idIn, writeId } from './ids.ts';
 import { advanceGroup } from './read-counters.ts';
 import type { ReadOptions } from './read-options.ts';
@@ -111,9 +118,10 @@ export function* readOne(
 export const storedRows = ({ isAcknowledged, first, end }: ReadOptions, rows: number): number =>
   isAcknowledged ? Math.min(rows, end - first) : rows;
 
+/** @param rows pending entries and consumers */
 export function bytesOfRows(call: Call, options: ReadOptions, rows: number): number {
   const stored = storedRows(options, rows);
-  return reservedFor(rowBytes(call, options.consumer, stored), stored);
+  return reservedFor(stored * pendingBytes(call.length(options.consumer)), stored);
 }
 
 /** Replaces the bytes in `[start, end)` with those that `write` appends. */

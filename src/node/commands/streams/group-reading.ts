@@ -96,7 +96,7 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
     return yield* read(call, node, { ...options, count: batch }, attempt);
   if (!fitsReply(call, node, replyBytes)) return true;
   const isOneStep = keys.length === 1 && rows <= STEP_ITEMS;
-  if (isOneStep && !reserveRows(call, first, consumer, storedRows(options, rows))) return true;
+  if (isOneStep && !reserveRows(call, first, consumer, storedRows(options, rows) - 1)) return true;
   if (!isOneStep) {
     node.atomic.join();
     yield;

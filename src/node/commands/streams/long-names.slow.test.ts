@@ -1,0 +1,58 @@
+/** Each pending entry holds its consumer's name twice, so a long one multiplies a command's memory. */
+import assert from 'node:assert/strict';
+import { expect, test } from 'vitest';
+import { startCacheNode } from '../../../../test/harness/cache-node.ts';
+import { sampled } from '../../../../test/harness/effort.ts';
+import { WireClient } from '../../../../test/harness/wire-client.ts';
+
+const FILLER_BYTES = 50_000;
+const words = (request: string): string[] => request.split(' ');
+const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
+
+const STREAM = [
+  ['FLUSHALL'],
+  ...range(9).map((at) => words(`XADD k ${at + 1}-1 f v`)),
+  words('XGROUP CREATE k g 0'),
+  words('XREADGROUP GROUP g c COUNT 4 STREAMS k >'),
+];
+const FILLERS = range(200).map((at) => ['SET', `f${at}`, 'f'.repeat(FILLER_BYTES)]);
+const CASES = ['XDEL k 9-1', 'XADD k 10-1 f v'].flatMap((first) =>
+  [30_000, 100_000, 300_000].flatMap((length) =>
+    [1, 3, 6, 12, 20, 30, 50, 100].map((freed) => ({ first, length, freed })),
+  ),
+);
+
+test.each([
+  'XREADGROUP GROUP g # COUNT 1 STREAMS k >',
+  'XREADGROUP GROUP g # COUNT 3 STREAMS k >',
+  'XREADGROUP GROUP g # NOACK STREAMS k >',
+  'XREADGROUP GROUP g # STREAMS k 0',
+  'XCLAIM k g # 0 1-1 2-1',
+  'XAUTOCLAIM k g # 0 0 COUNT 2',
+  'XAUTOCLAIM k g # 0 0',
+  'XGROUP CREATECONSUMER k g #',
+])('a transaction with %s is applied whole or refused whole', async (request) => {
+  await using running = await startCacheNode({ memoryBytes: 8 * 1024 ** 2, policy: 'noeviction' });
+  await using client = await WireClient.to(running.port);
+  const outcomes = new Set<string>();
+  for (const { first, length, freed } of sampled(CASES, 3)) {
+    await client.exchange([...STREAM, ...FILLERS, ['DEL', ...range(freed).map((at) => `f${at}`)]]);
+    const named = words(request.replace('#', 'c'.repeat(length)));
+    const replies = await client.exchange([
+      ['MULTI'],
+      words(first),
+      named,
+      ['EXEC'],
+      ['XLEN', 'k'],
+    ]);
+    const [reply, entries] = replies.slice(-2).map(String);
+    const outcome = entries === ':9\r\n' ? 'refused' : 'applied';
+    assert.equal(
+      reply.includes('OOM') || reply.startsWith('-'),
+      outcome === 'refused',
+      `${first}, ${length}, ${freed}`,
+    );
+    outcomes.add(outcome);
+  }
+  expect(outcomes).toContain('applied');
+});
