@@ -32,3 +32,12 @@ it.each(['1e400', '1e-400', `0x${'1'.repeat(300)}`])(
     strictEqual(mainClient.replies.at(-1), "ERR One or more scores can't be converted into double");
   },
 );
+
+it('NX skips an increment whose result is not a number, and other options report it', () => {
+  const { mainClient } = new NodeWorld();
+  mainClient.ask(['ZADD', 'z', '-inf', 'm']);
+  for (const option of ['NX', 'XX', 'GT', 'LT']) {
+    const reply = mainClient.ask(['ZADD', 'z', option, 'INCR', 'inf', 'm']);
+    strictEqual(reply.includes('NaN'), option !== 'NX', option);
+  }
+});

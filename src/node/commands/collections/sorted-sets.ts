@@ -106,12 +106,12 @@ function add(call: Call, node: NodeParts, first: number, to: number, { given }: 
     const isThere = set.find(call.bytes, start, length);
     const before = isThere ? set.score : 0;
     const wanted = increments ? before + score : score;
+    if (given !== 0 && !isAllowed(given, isThere, before, wanted)) continue;
     if (Number.isNaN(wanted)) {
       leave(call, set);
       call.fail(NOT_A_NUMBER);
       return 0;
     }
-    if (given !== 0 && !isAllowed(given, isThere, before, wanted)) continue;
     result = wanted;
     if (!isThere) added++;
     else if (before !== wanted) updated++;
