@@ -12,11 +12,12 @@ const VALUE = Buffer.alloc(100, 'v');
 const TICK_US = 25;
 const PRESSED_MS = 300;
 const HOUR_MS = 3_600_000;
+const TENANTS = ['default', 'shop'];
 
 /** A node with keys, and two clients that overload it. */
 function overloaded(ttlMs: number): NodeWorld {
   const world = new NodeWorld({ isReplicated: true, tickUs: TICK_US });
-  const tenants = ['default', 'shop'].map((name, number) => tenantOf(name, number));
+  const tenants = TENANTS.map((name, number) => tenantOf(name, number));
   world.pushTenants(2, tenants);
   // From now on all commands are timed.
   world.request('CONFIG', 'SET', 'latency-monitor-threshold', '1000');
@@ -26,12 +27,16 @@ function overloaded(ttlMs: number): NodeWorld {
     const key = Buffer.from(`key:${number}`);
     engine.set(defaultDomain, key, 0, key.length, VALUE, 0, VALUE.length, nowMs + ttlMs);
   }
-  const clients = tenants.map(({ name }) => world.connect('node', ['AUTH', name, 'any']));
-  world.run(50);
-  const flood = Array.from({ length: 20_000 }, () => ['GET', 'none']);
-  for (const client of clients) client.send(...flood);
-  world.run(50);
+  flood(world);
   return world;
+}
+
+function flood(world: NodeWorld): void {
+  const clients = TENANTS.map((name) => world.connect('node', ['AUTH', name, 'any']));
+  world.run(50);
+  const requests = Array.from({ length: 20_000 }, () => ['GET', 'none']);
+  for (const client of clients) client.send(...requests);
+  world.run(50);
 }
 
 /** How many requests are served in `PRESSED_MS`. */
@@ -62,6 +67,22 @@ test('a full sync yields to clients', () => {
   expect(answeredBy(world)).toBeGreaterThan(0.95 * undisturbed);
   expect(world.steps.length).toBeLessThan(PRESSED_MS / 30);
   world.run(5000);
+  expect(world.sent('COPIED')).toHaveLength(1);
+});
+
+test('a full sync of a large collection still advances', () => {
+  const world = overloaded(110);
+  world.run(5000);
+  for (let from = 0; from < 20_000; from += 1000)
+    world.request('SADD', 'set', ...Array.from({ length: 1000 }, (_, at) => `member:${from + at}`));
+  world.run(2000);
+  flood(world);
+  world.follow([0], 0);
+  world.stepUntil(1, () => world.sent('COPY').length > 0);
+  const [[, , , copy]] = world.sent('COPY', 0);
+  world.say('READY', 0, copy, 1);
+  world.run(PRESSED_MS);
+  expect(world.cacheNode.turn.isOverloaded).toBe(true);
   expect(world.sent('COPIED')).toHaveLength(1);
 });
 

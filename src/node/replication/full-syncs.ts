@@ -10,7 +10,7 @@ import type { OutputBuffer, Timer } from '../../base/runtime/index.ts';
 import { CopyItems } from './copy-items.ts';
 import { writeFrame, type FrameArgument } from './frames.ts';
 import type { Following } from './following.ts';
-import { LoadBackoff, Pacer, REST_US_OVERLOADED, StepSize } from './pacing.ts';
+import { LoadBackoff, Pacer, REST_US_OVERLOADED, STEP_BYTES_MAX, StepSize } from './pacing.ts';
 import type { SourceHost } from './source-rules.ts';
 import { ELEMENTS_PRICE, RESTS_A_STEP, shardsBySlot, ShardWalk } from './shard-records.ts';
 
@@ -18,6 +18,8 @@ import { ELEMENTS_PRICE, RESTS_A_STEP, shardsBySlot, ShardWalk } from './shard-r
 const STEP_US_MAX = 4000;
 /** The same for the pieces of a large collection, which are numerous. */
 const PIECE_US_MAX = 1000;
+/** With `REST_US_OVERLOADED`, it leaves the clients 97% of the time. */
+const STEP_US_OVERLOADED = 1500;
 
 interface SyncingLink {
   readonly node: NodeId | undefined;
@@ -120,7 +122,8 @@ export class FullSyncs {
     const { clock } = this.#host.runtime;
     const beganAtUs = clock.monotonicUs();
     const isPiece = this.items.hasPieces;
-    const isDone = walking.length === 0 || this.#walkOn(this.#walk);
+    let isDone = walking.length === 0 || this.#walkOn(this.#walk);
+    while (!isDone && this.#extendsStep(walking, beganAtUs)) isDone = this.#walkOn(this.#walk);
     const tookUs = clock.monotonicUs() - beganAtUs;
     if (this.#writeItems(walking)) this.#rest(isPiece ? PIECE_US_MAX : STEP_US_MAX);
     else this.#rest(this.#pacer.after(tookUs, RESTS_A_STEP));
@@ -131,6 +134,15 @@ export class FullSyncs {
       const { held, copy } = following;
       writeFrame(this.#out, ['COPIED', held.id, copy, held.backlog.end, followerUs]);
     }
+  }
+
+  /** An overloaded node rests long after each step, so that one gets a fixed time, however little a piece takes. */
+  #extendsStep(walking: readonly Following[], beganAtUs: number): boolean {
+    const { isOverloaded, runtime } = this.#host;
+    if (!isOverloaded() || runtime.clock.monotonicUs() - beganAtUs >= STEP_US_OVERLOADED)
+      return false;
+    const bytes = walking.reduce((sum, { held }) => sum + (this.items.of(held.id)?.length ?? 0), 0);
+    return bytes < STEP_BYTES_MAX && walking.every((following) => this.#mayStep(following));
   }
 
   /** Returns whether the walk is complete and all pieces have been added. */

@@ -56,7 +56,7 @@ export class LoadBackoff {
 /** The target for how long a step of a full sync blocks the follower's clients. */
 const STEP_US = 500;
 const STEP_BYTES_MIN = 64 * 1024;
-const STEP_BYTES_MAX = 512 * 1024;
+export const STEP_BYTES_MAX = 512 * 1024;
 
 /** Adapts the size of full sync steps to the time the follower needs to apply them. Pure. */
 export class StepSize {
