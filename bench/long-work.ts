@@ -2,7 +2,10 @@
  * The CPU time of large removals, and of the short requests that must not pay for long work.
  *
  *     npm run bench -- long-work [--server PATH]... [--against-checkout PATH] [--rounds 3] [--seconds 3]
- *                                [--only REGEX]
+ *                                [--only REGEX] [--replicated]
+ *
+ * With `--replicated`, it compares only with the checkout, and each node is a primary with one replica. It
+ * leaves out the removals, which make 0.2.0 fail over.
  *
  * The servers take turns with each batch, so that a change of the machine's speed affects all alike. A
  * round lasts `--seconds` for each server; undoing a batch does not count. A row has each server's median, and our ratio to each of the others with its range:
@@ -14,6 +17,7 @@ import type { Words } from '../test/conformance/costs.ts';
 import { CostClient, cpuMsOf } from './support/cost-cluster.ts';
 import { inTurn, peerOptions, ratioToBest, startAll, stopAll } from './support/peers.ts';
 import { CLIENT_CORE, describeMachine, pin } from './support/redis-servers.ts';
+import { startReplicated } from './support/replicated.ts';
 import { ROUND_SECONDS, spreadText } from './support/rounds.ts';
 
 const MEMBERS = 500_000;
@@ -55,12 +59,23 @@ const short = (title: string, ...requests: Words[]): Row => ({
 });
 
 const KEYS = ['log', 'log}1'];
+const SMALL_SET: Words = ['SADD', '{s}source', 'a', 'b', 'c', 'd', 'e'];
+/** Short requests whose handlers are written as long work. */
+const GENERATORS: Words[] = [
+  ['COPY', '{s}source', '{s}copy', 'REPLACE'],
+  ['SINTERSTORE', '{s}result', '{s}source', '{s}source'],
+  ['PUBLISH', 'channel', 'message'],
+];
 const ROWS = [
   ...KEYS.flatMap((key) => [removal(key, 1000), removal(key, 1001)]),
   short('SET', ['SET', 'key', 'value']),
   short('GET', ['GET', 'key']),
   short('MULTI with SET and GET', ['MULTI'], ['SET', 'key', 'value'], ['GET', 'key'], ['EXEC']),
   short('a script with INCR', ['EVAL', "return redis.call('INCR', KEYS[1])", '1', 'count']),
+  ...GENERATORS.flatMap((request) => [
+    short(`a small ${String(request[0])}`, request),
+    short(`the same ${String(request[0])} in a transaction`, ['MULTI'], request, ['EXEC']),
+  ]),
 ];
 
 const { values: flags } = parseArgs({
@@ -69,8 +84,16 @@ const { values: flags } = parseArgs({
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: `${ROUND_SECONDS}` },
     only: { type: 'string', default: '' },
+    replicated: { type: 'boolean', default: false },
   },
 });
+
+function start(): ReturnType<typeof startAll> {
+  if (!flags.replicated) return startAll(flags, 1000, 16);
+  const checkout = flags['against-checkout'];
+  if (checkout === undefined) throw new Error('--replicated needs --against-checkout');
+  return startReplicated(checkout);
+}
 
 /** Returns the CPU time of a batch, in milliseconds. */
 async function runBatch(
@@ -103,17 +126,18 @@ async function play(row: Row, msPerServer: number): Promise<number[]> {
 }
 
 pin(process.pid, CLIENT_CORE);
-const contenders = await startAll(flags, 1000, 16);
+const contenders = await start();
 const servers = contenders.map((it) => ({ ...it, client: new CostClient(it.port) }));
 try {
   await sleep(START_MS);
   for (const { client } of servers)
-    for (const key of KEYS) await client.send(additions(key, MEMBERS));
+    await client.send([SMALL_SET, ...KEYS.flatMap((key) => [...additions(key, MEMBERS)])]);
   console.log(`${describeMachine()}\nCPU time in µs\n`);
   console.log(
     `| | ${servers.map(({ name }) => name).join(' | ')} |\n| --- |${' --: |'.repeat(servers.length)}`,
   );
   for (const row of ROWS.filter(({ title }) => new RegExp(flags.only).test(title))) {
+    if (flags.replicated && row.restore !== undefined) continue;
     await play(row, WARM_UP_MS);
     const costs = servers.map((): number[] => []);
     for (let round = 0; round < Number(flags.rounds); round++) {

@@ -47,7 +47,10 @@ export async function startAll(
   const { 'io-threads': threads, 'against-checkout': checkout } = flags;
   const contenders = [await startNode('cachectl')];
   try {
-    if (checkout !== undefined) contenders.push(await startCheckout(resolve(checkout)));
+    if (checkout !== undefined) {
+      const { folder, name } = await builtCheckout(checkout);
+      contenders.push(await startNodeOf(folder, name));
+    }
     for (const program of flags.server ?? ['redis-server']) {
       contenders.push(await startServer(program));
       if (threads !== undefined) contenders.push(await startServer(program, threads));
@@ -109,7 +112,8 @@ async function startServer(program: string, ioThreads?: string): Promise<Contend
   return { ...contender, name: `${contender.name}${suffix}` };
 }
 
-async function startCheckout(path: string): Promise<Contender> {
+/** Builds another checkout, and returns its package's folder and its name in a table. */
+export async function builtCheckout(path: string): Promise<Record<'folder' | 'name', string>> {
   const revision = execFileSync('git', ['-C', path, 'rev-parse', '--short', 'HEAD']);
-  return startNodeOf(await packageOf(path), `cachectl ${String(revision).trim()}`);
+  return { folder: await packageOf(resolve(path)), name: `cachectl ${String(revision).trim()}` };
 }
