@@ -7,7 +7,7 @@ import { Call, type CallHost } from './exec/call.ts';
 import type { Command } from './exec/command.ts';
 import { failureOf } from './exec/failure.ts';
 import { runCommand, runRequest } from './exec/long-work.ts';
-import { release } from './exec/taken-requests.ts';
+import { release, releaseCopied } from './exec/taken-requests.ts';
 import { resolve } from './exec/refusal.ts';
 import type { RequestArguments } from './request/request.ts';
 import { describeRequest, type SlowRequest } from './exec/slow-request.ts';
@@ -72,6 +72,7 @@ export class Executor {
     const command = this.#admitted(call, wayOf(session));
     if (session.transaction !== undefined && command?.isAtOnce !== true) {
       transactionOf(session)?.add(call, command);
+      if (command !== undefined) releaseCopied(call, node.turn);
     } else if (command !== undefined) {
       const writer = command.isRead ? undefined : node.cluster?.replication.writer;
       const addedBefore = writer?.bytesAdded ?? 0;

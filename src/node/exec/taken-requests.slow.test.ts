@@ -19,9 +19,12 @@ const CASES: Array<[write: string, read: string]> = [
   ['ZADD k 1 @', 'ZRANDMEMBER k'],
   ['EVAL # 1 k @', 'GET k'],
   ['MULTI;SET k @;EXEC', 'GET k'],
+  // The SET waits for the others' scripts before it is queued.
+  ['EVAL % 0;MULTI;SET k @;EXEC;EVAL % 0;MULTI;SET k @;EXEC', 'GET k'],
 ];
 const WORDS: Record<string, string> = {
   '@': VALUE,
+  '%': SPIN,
   '#': `redis.call('SET', KEYS[1], ARGV[1]) ${SPIN}`,
 };
 const requestsOf = (text: string): Request[] =>

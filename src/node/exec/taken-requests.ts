@@ -29,8 +29,14 @@ export function take(
 }
 
 /** Call when the execution has ended. The long reply of a read may still use its arguments. */
-export function release({ command, bytes, starts }: SavedRequest, turn: Turn): void {
-  if (bytes.length < TAKEN_BYTES_MIN || !(command?.mayGrow || command?.isScript)) return;
+export function release(request: SavedRequest, turn: Turn): void {
+  const { command } = request;
+  if (command?.mayGrow === true || command?.isScript === true) releaseCopied(request, turn);
+}
+
+/** Call when nothing uses the arguments any more, as when a transaction has queued its copy. */
+export function releaseCopied({ bytes, starts }: SavedRequest, turn: Turn): void {
+  if (bytes.length < TAKEN_BYTES_MIN) return;
   const { buffer } = bytes;
   if (taken.get(starts) !== true || !(buffer instanceof ArrayBuffer)) return;
   turn.afterReplies(() => freeNow(buffer));
