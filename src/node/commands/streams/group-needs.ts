@@ -57,9 +57,12 @@ export function moveByRead(call: Call, inBatches: boolean): Move {
   const { first, end, isAcknowledged } = options;
   const group = groupIn(call, options.group);
   const most = inBatches ? batchOf(options) : options.count;
+  // The command reserves for each mention of a stream as if it were the only one.
+  const before = new Map<KeySize, number | undefined>();
   return (at, size) => {
     const isPending = !isAcknowledged && call.is(at - first + end, '>');
-    const position = isPending ? positionOf(call, at, size, group) : undefined;
+    if (isPending && !before.has(size)) before.set(size, positionOf(call, at, size, group));
+    const position = isPending ? before.get(size) : undefined;
     const rows = position === undefined ? 0 : Math.min(most, Math.max(0, size.count - position));
     if (position !== undefined) (size.positions ??= new Map()).set(group.text, position + rows);
     // The consumer may be new.

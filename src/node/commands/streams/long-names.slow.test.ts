@@ -25,6 +25,7 @@ const CASES = ['XDEL k 9-1', 'XADD k 10-1 f v'].flatMap((first) =>
 test.each([
   'XREADGROUP GROUP g # COUNT 1 STREAMS k >',
   'XREADGROUP GROUP g # COUNT 3 STREAMS k >',
+  'XREADGROUP GROUP g # STREAMS k k k > > >',
   'XREADGROUP GROUP g # NOACK STREAMS k >',
   'XREADGROUP GROUP g # STREAMS k 0',
   'XCLAIM k g # 0 1-1 2-1',
