@@ -20,6 +20,7 @@
  * Start with `engine.ts`, then `arena.ts` (the record layout) and `allocator.ts`.
  */
 export {
+  removedFirst,
   replacesWhole,
   compareIds,
   consumersOf,

@@ -25,6 +25,8 @@ export const IS_OF_INTEGERS = 2;
 export const IS_PARTIAL = 4;
 
 const NO_BYTES = new Uint8Array(0);
+/** A removal reserves no memory for the elements that it copies. */
+const KEPT_BYTES_MAX = 128 * 1024;
 
 /** The record value of an empty collection. */
 export function emptyRoot(type: CollectionType): Uint8Array {
@@ -144,6 +146,15 @@ export abstract class Collection {
     const { domain } = this.root;
     invariant(domain !== undefined, 'extendRoot was called without edit');
     extendRoot(this.store, domain, valueLength);
+  }
+
+  /** Whether the elements outside this range are small enough to rebuild the collection from. */
+  protected mayCopyOthers(rank: number, count: number): boolean {
+    let bytes = 0;
+    const add = (): void => void (bytes += this.nameLength);
+    this.walk(0, rank, 1, add);
+    this.walk(rank + count, this.count - rank - count, 1, add);
+    return bytes <= KEPT_BYTES_MAX;
   }
 
   /** Empties the collection. The old parts are uncharged at once and freed incrementally. */

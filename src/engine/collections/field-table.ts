@@ -118,6 +118,7 @@ export class FieldTable extends Collection {
       nameHeadBytes(length) + (this.#hasValues ? valueHeadBytes(valueLength, deadlineMs) : 0);
     const packedBytes = headBytes + length + valueLength;
     if (isThere && this.valueLength === valueLength && this.end - this.at === packedBytes) {
+      parts.willChange(tree.leaf);
       if (deadlineMs !== 0) {
         viewOf(this.octets).setFloat64(this.nameStart - DEADLINE_BYTES, deadlineMs, true);
       }

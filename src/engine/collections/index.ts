@@ -27,6 +27,7 @@ export type { List } from './list.ts';
 export { SortedSet } from './sorted-set.ts';
 export type { CollectionLimits } from './limits.ts';
 export {
+  removedFirst,
   replacesWhole,
   EDIT,
   elementsIn,

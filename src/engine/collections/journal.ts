@@ -171,6 +171,12 @@ export function isOfOther(kind: number): boolean {
   return kind === EDIT.take || kind === EDIT.same;
 }
 
+/** The size of the range that the edits in `bytes[start, end)` remove first; 0 if they begin otherwise. */
+export function removedFirst(bytes: Uint8Array, start: number, end: number): number {
+  if (end - start < 1 + 2 * RANK_BYTES || bytes[start] !== EDIT.remove) return 0;
+  return viewOf(bytes).getUint32(start + 1 + RANK_BYTES, true);
+}
+
 /** The key that the journal's collection is renamed or copied from, if it is. */
 export function sourceOf({ bytes, length }: OutputBuffer): Uint8Array | undefined {
   if (length === 0 || !isOfOther(bytes[0])) return undefined;

@@ -178,6 +178,15 @@ describe('a list in the engine', () => {
     }
   });
 
+  it('packs the elements that are inserted one by one before a large one', () => {
+    const pair = new Pair();
+    pair.change({ do: 'insert', at: 0, length: 3000 });
+    for (let at = 0; at < 2000; at++) pair.change({ do: 'insert', at, length: 16 });
+    pair.compare();
+    const packedBytes = pair.model.reduce((sum, text) => sum + 2 + text.length, 0);
+    expect(pair.domain.bytes).toBeLessThan(1.1 * packedBytes);
+  });
+
   it('keeps no spare capacity in full parts', () => {
     const pair = new Pair();
     for (let added = 0; added < 20_000; added++) {

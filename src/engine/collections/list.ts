@@ -46,20 +46,18 @@ export class List extends Sequence {
     const { count } = tree;
     const isAtEnd = rank === 0 || rank === count;
     if (count === 0) tree.leaf = tree.top = parts.make(0, bytesAdded);
-    else if (isAtEnd) tree.seekRank(rank === 0 ? 0 : rank - 1);
-    else this.seek(rank);
+    else if (!isAtEnd) this.seek(rank);
+    // Before a large element it goes to the end of the previous part, so that the element is not copied.
+    const isAtEdge = isAtEnd || (this.at === 0 && this.leafBytes > LIST_PART_BYTES_MAX);
+    if (isAtEdge && count > 0) tree.seekRank(rank === 0 ? 0 : rank - 1);
     const { leaf } = tree;
     const used = parts.used(leaf);
     tree.counted(1);
-    const at = isAtEnd ? (rank === 0 ? 0 : used) : this.at;
-    // Within the list a full part is split instead, unless that would copy its one large element.
-    const isApart = isAtEnd
-      ? used > 0 && used + bytesAdded > LIST_PART_BYTES_MAX
-      : at === 0 && used > LIST_PART_BYTES_MAX;
-    if (isApart) {
-      this.#addPart(at === 0, isAtEnd, bytes, start, length);
+    if (isAtEdge && used > 0 && used + bytesAdded > LIST_PART_BYTES_MAX) {
+      this.#addPart(rank === 0, isAtEnd, bytes, start, length);
       return;
     }
+    const at = isAtEdge ? (rank === 0 ? 0 : used) : this.at;
     const spare = spareFor(count, used + bytesAdded, bytesAdded);
     parts.splice(leaf, at, 0, bytesAdded, isAtEnd ? spare : Math.min(spare, INNER_SPARE_BYTES_MAX));
     pack(parts.octets, parts.start + at, bytes, start, length);
@@ -77,7 +75,7 @@ export class List extends Sequence {
     const { tree } = this;
     const { parts } = this.store;
     const bytesAdded = packedBytes(length);
-    parts.trim(tree.leaf);
+    if (parts.used(tree.leaf) <= LIST_PART_BYTES_MAX) parts.trim(tree.leaf);
     const leaf = parts.make(bytesAdded, isAtEnd ? spareFor(tree.count, bytesAdded, bytesAdded) : 0);
     parts.select(leaf);
     pack(parts.octets, parts.start, bytes, start, length);
@@ -178,11 +176,15 @@ export class List extends Sequence {
   }
 
   remove(rank: number, count: number): void {
-    if (count > REMOVED_SINGLY_MAX && (this.count - count) * REMOVED_FOR_ONE_KEPT < count) {
-      this.#keepOthers(rank, count);
-    } else {
-      this.removeSingly(rank, count);
-    }
+    if (this.keepsLittle(rank, count)) this.#keepOthers(rank, count);
+    else this.removeSingly(rank, count);
+  }
+
+  /** Whether so little is outside this range that it is removed at once, whatever its size. */
+  keepsLittle(rank: number, count: number): boolean {
+    const kept = this.count - count;
+    if (count <= REMOVED_SINGLY_MAX || kept * REMOVED_FOR_ONE_KEPT >= count) return false;
+    return this.mayCopyOthers(rank, count);
   }
 
   protected removeSingly(rank: number, count: number): void {

@@ -48,6 +48,8 @@ export interface SavedPart {
 export interface PartWatcher {
   /** The contents to show in place of the part's current ones; undefined for no substitution. */
   seen(part: number): SavedPart | undefined;
+  /** Called before the part is changed or freed. */
+  changes?(part: number): void;
 }
 
 export class Parts {
@@ -88,6 +90,11 @@ export class Parts {
     if (bytes > HUGE_BYTES) this.#onHugeEdit?.();
   }
 
+  /** Call before writing to a leaf without a `splice`. */
+  willChange(part: number): void {
+    if (this.watcher !== undefined) this.watcher.changes?.(part);
+  }
+
   /**
    * Allocates a part of `length` uninitialized bytes.
    *
@@ -106,7 +113,7 @@ export class Parts {
 
   /** Frees a part of a deleted collection, without changing `balance`. */
   drop(part: number): void {
-    if (this.watcher !== undefined) this.watcher.seen(part);
+    this.willChange(part);
     this.#arena.free(this.#refOf(part));
     this.#put(part, FREE | this.#free);
     this.#free = part;
@@ -182,7 +189,7 @@ export class Parts {
    * @param spare capacity to allocate or keep for later additions
    */
   splice(part: number, at: number, removed: number, added: number, spare = 0): void {
-    if (this.watcher !== undefined) this.watcher.seen(part);
+    this.willChange(part);
     const arena = this.#arena;
     const ref = this.#refOf(part);
     const used = arena.newer(ref) | 0;

@@ -6,8 +6,10 @@ import type { Domain } from '../domain.ts';
 import { Engine } from '../engine.ts';
 import { sequence } from '../test-support.ts';
 import type { Collection } from './collection.ts';
+import { FieldTable } from './field-table.ts';
 import { List } from './list.ts';
 import type { Snapshot } from './snapshots.ts';
+import { SortedSet } from './sorted-set.ts';
 
 const KEY = Buffer.from('key');
 const OTHER_KEY = Buffer.from('other');
@@ -56,8 +58,11 @@ class Reader {
   }
 }
 
-function nameIn({ octets, nameStart, nameLength }: Collection): string {
-  return Buffer.from(octets.slice(nameStart, nameStart + nameLength)).toString();
+function nameIn(collection: Collection): string {
+  const { octets, nameStart, nameLength } = collection;
+  const valueLength = collection instanceof FieldTable ? collection.valueLength : 0;
+  const text = Buffer.from(octets.slice(nameStart, nameStart + nameLength + valueLength));
+  return text.toString('latin1') + (collection instanceof SortedSet ? collection.score : '');
 }
 
 class World {
@@ -65,9 +70,12 @@ class World {
   readonly domain: Domain = this.engine.addDomain(0, 'noeviction');
   readonly #type: (typeof TYPES)[number];
 
-  constructor(type: (typeof TYPES)[number]) {
+  constructor(type: (typeof TYPES)[number], isCompact = false) {
     this.#type = type;
     this.engine.collections.store.limits.listSizeMax = 8;
+    // A sorted set that stays compact is one large part, whose scores change in place.
+    const compact = { sortedSetValueBytesMax: 5000, sortedSetEntriesMax: NAMES };
+    if (isCompact) Object.assign(this.engine.collections.store.limits, compact);
   }
 
   get #collection(): Collection {
@@ -88,8 +96,11 @@ class World {
     if (ref === 0) ok(collections.create(domain, KEY, 0, KEY.length, collection));
     else collection.edit(domain, ref);
     for (let at = first; at < first + count; at++) {
-      const name = Buffer.from(`${at % NAMES}`.padStart(12, '.'));
-      if (isToStay) collection.put(name, 0, name.length, SCORE, 0, SCORE.length);
+      // A large element's part is saved only when it changes.
+      const name = Buffer.from(`${at % NAMES}`.padStart(at % 40 === 0 ? 5000 : 12, '.'));
+      SCORE.writeDoubleLE((at % NAMES) + count / 1000);
+      const valueLength = this.#type === 'set' ? 0 : SCORE.length;
+      if (isToStay) collection.put(name, 0, name.length, SCORE, 0, valueLength);
       else if (!(collection instanceof List)) collection.cut(name, 0, name.length);
       else if (collection.count > 0) collection.remove(at % collection.count, 1);
     }
@@ -151,17 +162,32 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 
 describe.each(TYPES)('a reader that iterates over a %s across turns', (type) => {
   it('sees the initial contents despite later changes', () => {
-    const property = fc.property(fc.array(step, { minLength: 4, maxLength: 40 }), (steps) => {
-      const world = new World(type);
-      world.change(0, 300, true);
-      const readers = [world.read()].filter((reader) => reader !== undefined);
-      for (const take of steps) take(world, readers);
-      for (const reader of readers) reader.finish();
-      // Finished readers retain no memory.
-      world.engine.flush(world.domain);
-      for (let turn = 0; turn < 100; turn++) world.clean();
-      strictEqual(world.engine.report().liveBytes, 0);
-    });
+    const property = fc.property(
+      fc.array(step, { minLength: 4, maxLength: 40 }),
+      fc.boolean(),
+      (steps, isCompact) => {
+        const world = new World(type, isCompact);
+        world.change(0, 300, true);
+        const readers = [world.read()].filter((reader) => reader !== undefined);
+        for (const take of steps) take(world, readers);
+        for (const reader of readers) reader.finish();
+        // Finished readers retain no memory.
+        world.engine.flush(world.domain);
+        for (let turn = 0; turn < 100; turn++) world.clean();
+        strictEqual(world.engine.report().liveBytes, 0);
+      },
+    );
     fc.assert(property, { numRuns: runs(50) * EFFORT });
   });
+});
+
+it('gives up a snapshot whose copies would exceed its limit', () => {
+  const world = new World('hash');
+  world.change(0, NAMES, true);
+  const { snapshots } = world.engine.collections.store;
+  const [limited, other] = [0, 1].map(() => snapshots.take([world.find(KEY)], world.domain));
+  limited.bytesMax = 20_000;
+  world.change(0, NAMES, false);
+  deepStrictEqual([limited.isLost, other.isLost], [true, false]);
+  ok(limited.bytes <= limited.bytesMax && other.bytes > limited.bytesMax);
 });

@@ -14,6 +14,9 @@ import type { Leftovers } from './leftovers.ts';
 import type { Parts } from './parts.ts';
 import { SavedParts, type Copy } from './saved-parts.ts';
 
+/** Inner nodes and indexes are smaller, and are written without notice. A larger part is a leaf. */
+const SAVED_ON_ACCESS_BYTES_MAX = 4096;
+
 /** What a deleted collection's record was. Its trees count as the same while they are kept. */
 type Kind = 'copy' | 'evictable' | 'permanent';
 
@@ -35,8 +38,9 @@ export class Snapshot extends SavedParts {
   readonly refs: Set<number>;
   /** The trees of those that were deleted, by their tops. */
   readonly trees = new Map<number, KeptTree>();
-  /** Set if those were given up. It must not be read any more. */
+  /** Set if those were given up, or its copies would exceed `bytesMax`. It must not be read any more. */
   isLost = false;
+  bytesMax = Infinity;
   readonly domain: Domain;
   /** The root account of its collections. */
   readonly owner: DomainAccount;
@@ -129,21 +133,24 @@ export class Snapshots {
     this.#parts.watcher = undefined;
   }
 
-  /** Call before editing a collection. Until `leave`, each part is saved on first access. */
+  /** Call before editing a collection. Until `leave`, each part is saved before it can change. */
   guard(ref: number): void {
     const readers = this.#taken.filter(({ refs }) => refs.has(ref));
     if (readers.length === 0) return;
-    this.#parts.watcher = {
-      seen: (part) => {
-        let copy: Copy | undefined;
-        for (const reader of readers) {
-          if (reader.seen(part) !== undefined) continue;
-          // The oldest lends its page: later readers need all that is copied there after their start.
-          reader.add(part, (copy ??= reader.copy(this.#parts.contentsOf(part))));
-        }
-        return undefined;
-      },
+    const save = (part: number, bytesMax = Infinity): undefined => {
+      let copy: Copy | undefined;
+      for (const reader of readers) {
+        if (reader.isLost || reader.seen(part) !== undefined) continue;
+        const contents = this.#parts.contentsOf(part);
+        if (contents.length > bytesMax) return;
+        reader.isLost = reader.bytes + contents.length > reader.bytesMax;
+        if (reader.isLost) continue;
+        this.#parts.willCopy(contents.length);
+        // The oldest lends its page: later readers need all that is copied there after their start.
+        reader.add(part, (copy ??= reader.copy(contents)));
+      }
     };
+    this.#parts.watcher = { seen: (part) => save(part, SAVED_ON_ACCESS_BYTES_MAX), changes: save };
   }
 
   /** Follows a collection to its new record. */

@@ -34,8 +34,6 @@ const KEPT_SHARE_LAST = 0.9;
 /** Reinserting one member costs as much as removing this many. */
 const REMOVED_FOR_ONE_KEPT = 4;
 const REMOVED_SINGLY_MAX = 1024;
-/** The kept members are copied, and a removal reserves no memory. */
-const KEPT_BYTES_MAX = 128 * 1024;
 const DESCRIBED_TOGETHER = 64;
 
 /** Scratch buffer for journaling a score. */
@@ -123,6 +121,7 @@ export class SortedSet extends SortedLeaf {
     const { journal } = this.store;
     if (journal.isOn) this.#noteMember(journal, bytes, start, length, given);
     if (isThere && this.staysWith(given)) {
+      this.store.parts.willChange(this.tree.leaf);
       this.putScore(this.octets, this.leafStart + this.at, given);
       return false;
     }
@@ -189,11 +188,7 @@ export class SortedSet extends SortedLeaf {
   keepsLittle(rank: number, count: number): boolean {
     const kept = this.count - count;
     if (count <= REMOVED_SINGLY_MAX || kept * REMOVED_FOR_ONE_KEPT >= count) return false;
-    let bytes = 0;
-    const add = (): void => void (bytes += this.nameLength);
-    this.walk(0, rank, 1, add);
-    this.walk(rank + count, kept - rank, 1, add);
-    return bytes <= KEPT_BYTES_MAX;
+    return this.mayCopyOthers(rank, count);
   }
 
   /** Removes a range that is most of the set, by rebuilding the set from the rest. */
@@ -366,7 +361,7 @@ export class SortedSet extends SortedLeaf {
     tree.counted(1);
     let at = this.#placeOf(score);
     if (this.leafBytes > SORTED_PART_BYTES_MAX && isLarge && tree.leafCount === 2) {
-      this.#addLeaf(at === 0, score, packedBytes);
+      this.#addLeaf(at === 0, packedBytes);
       at = 0;
     }
     const used = this.leafBytes + packedBytes;
@@ -391,13 +386,14 @@ export class SortedSet extends SortedLeaf {
   }
 
   /** Enters a new leaf for an already counted member, so that the current leaf's one large member is not copied. */
-  #addLeaf(isBefore: boolean, score: number, packedBytes: number): void {
+  #addLeaf(isBefore: boolean, packedBytes: number): void {
     const { tree } = this;
     const { rank } = tree;
     const ownScore = this.scoreAt(this.leafStart);
     const leaf = this.store.parts.make(0, packedBytes);
+    // Either way the leaves part at the large member's score, so that further members join the new one.
     if (isBefore) tree.insertBefore(leaf, 1, ownScore);
-    else tree.insertAfter(leaf, 1, score);
+    else tree.insertAfter(leaf, 1, ownScore);
     tree.seekRank(isBefore ? rank : rank + 1);
     this.enter();
   }

@@ -5,9 +5,11 @@ import { test, vi } from 'vitest';
 import { runs } from '../../../test/harness/effort.ts';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 import { Parts } from '../../engine/collections/index.ts';
+import { TimeBudget } from '../exec/time-budget.ts';
 
 type Request = string[];
 
+const KEY = Buffer.from('k');
 const HUGE_BYTES = 300_000;
 const request = (...words: Array<string | fc.Arbitrary<string>>): fc.Arbitrary<Request> =>
   fc.tuple(...words.map((word) => (typeof word === 'string' ? fc.constant(word) : word)));
@@ -34,6 +36,11 @@ const KINDS: Record<string, Kind> = {
     read: ['SORT', 'k', 'ALPHA'],
   },
   hash: {
+    setUp: (large) => [['HSET', 'k', 'g', large('g')]],
+    edits: [request('HSET', 'k', small, small), request('HDEL', 'k', small, small)],
+    read: ['HMGET', 'k', 'g', 'a0', 'h1', 'n2', 'z3'],
+  },
+  'hash with TTLs': {
     setUp: (large) => [['HSET', 'k', 'g', large('g'), 'a0', '1', 'm', large('m')]],
     edits: [
       request('HSET', 'k', small, small),
@@ -57,6 +64,7 @@ const KINDS: Record<string, Kind> = {
     setUp: (large) => [
       ['RPUSH', 'k', 'a0', 'h0', 'n0', 'z0', 'z1'],
       ['LINSERT', 'k', 'AFTER', 'a0', large('g')],
+      ['LSET', 'k', '3', large('m') + '#'.repeat(2000)],
       ['LSET', 'k', '3', large('m')],
     ],
     edits: [
@@ -89,12 +97,21 @@ test.each(Object.entries(KINDS))('no edit of a %s copies a huge neighbor', (_, k
   using copies = vi.spyOn(Parts.prototype, 'willCopy');
   const world = new NodeWorld();
   const ask = world.mainClient.asker(100);
+  const { engine, defaultDomain } = world.cacheNode;
+  const { snapshots } = engine.collections.store;
   const play = (length: number, edits: Request[]): string[] => {
     ask('DEL', 'k');
     for (const each of kind.setUp((letter) => letter.padEnd(length, '#'))) ask(...each);
+    // A long reply may be reading it. That must keep a field whose TTL changes.
+    const isRead = !edits.some(([name]) => name === 'HEXPIRE');
+    const snapshot = snapshots.take(
+      isRead ? [engine.find(defaultDomain, KEY, 0, 1)] : [],
+      defaultDomain,
+    );
     copies.mockClear();
     world.mainClient.replies.length = 0;
     for (const each of [...edits, kind.read]) ask(...each);
+    snapshots.end(snapshot);
     return world.mainClient.replies.map((reply) => reply.replaceAll(/#+/g, '#'));
   };
   fc.assert(
@@ -105,4 +122,33 @@ test.each(Object.entries(KINDS))('no edit of a %s copies a huge neighbor', (_, k
     }),
     { numRuns: runs(12) },
   );
+});
+
+test.each([
+  ['head', '5000', '-1'],
+  ['tail', '0', '2'],
+])('trimming the %s of a list copies none of the large elements that it keeps', (end, ...range) => {
+  const { mainClient } = new NodeWorld();
+  const ask = mainClient.asker(200);
+  const large = ['a', 'b', 'c'].map((letter) => letter.repeat(HUGE_BYTES));
+  ask('RPUSH', 'k', ...large);
+  ask(end === 'head' ? 'LPUSH' : 'RPUSH', 'k', ...Array<string>(5000).fill('x'));
+  using copies = vi.spyOn(Parts.prototype, 'willCopy');
+  ask('LTRIM', 'k', ...range);
+  ask('LRANGE', 'k', '0', '-1');
+  assert(mainClient.replies.at(-1) === large.join());
+  assert(copies.mock.calls.every(([bytes]) => bytes < HUGE_BYTES));
+});
+
+test('a long LTRIM takes steps, at both ends', () => {
+  const { mainClient } = new NodeWorld({ tickUs: 1 });
+  const ask = mainClient.asker(500);
+  const elements = Array.from({ length: 6000 }, (_, at) => `${at}`.padEnd(300));
+  ask('RPUSH', 'k', ...elements);
+  using steps = vi.spyOn(TimeBudget.prototype, 'countStep');
+  ask('LTRIM', 'k', '2700', '3299');
+  assert(steps.mock.calls.length >= 10);
+  ask('LRANGE', 'k', '0', '-1');
+  assert.equal(mainClient.replies.at(-2), 'OK');
+  assert(mainClient.replies.at(-1) === elements.slice(2700, 3300).join());
 });

@@ -74,6 +74,8 @@ export class LongReads {
     if (read.collections?.length) {
       const refs = read.collections.map(({ ref }) => ref);
       reading.snapshot = collections.store.snapshots.take(refs, call.domain);
+      if (read.isStreamed !== true)
+        reading.snapshot.bytesMax = this.#node.clientMemory.replyBytesMax;
       collections.giveAway(read.collections);
     }
     const tenant = session.namespace?.tenant;

@@ -99,7 +99,6 @@ export class Reading {
     reply.pack();
     if (reply.bytes > bytesMax)
       reply.failure ??= atomic.exceeded = replyTooLong(reply.bytes, bytesMax, this.isDone);
-    if ((snapshot?.bytes ?? 0) > bytesMax) reply.failure ??= CHANGED;
     if (this.isDone || reply.failure !== undefined) this.stop();
     return this.isDone;
   }

@@ -12,7 +12,7 @@
  * collection (`engine/collections/journal.ts`), and PATCH of a long string (`string-patches.ts`).
  * Their deadline may be 0, for none.
  */
-import { EDIT as EDITS, type Engine } from '../../engine/index.ts';
+import { EDIT as EDITS, removedFirst, type Engine } from '../../engine/index.ts';
 import { copyBytes, type OutputBuffer, viewOf } from '../../base/runtime/index.ts';
 import { PIECE_BYTES } from './long-block.ts';
 import { putUint64, uint64 } from './integers.ts';
@@ -262,13 +262,17 @@ export class EffectReader {
 
   /** Whether applying it may take long, however short it is. */
   isCostly(bytes: Uint8Array): boolean {
-    if (!this.isPatch) return this.isCopy(bytes);
-    const { valueStart, valueLength } = this;
-    return lengthIfExtended(bytes, valueStart, valueStart + valueLength) > PIECE_BYTES;
+    const { valueStart } = this;
+    const end = valueStart + this.valueLength;
+    if (this.isPatch) return lengthIfExtended(bytes, valueStart, end) > PIECE_BYTES;
+    if (!this.isEdit) return false;
+    return this.isCopy(bytes) || removedFirst(bytes, valueStart, end) >= COSTLY_REMOVAL_MIN;
   }
 }
 
 const STEP_BYTES = 8 * 1024;
+/** Each step of a long `LTRIM` removes at least this many elements. */
+const COSTLY_REMOVAL_MIN = 512;
 const reader = new EffectReader();
 
 /** Whether the effects take steps to apply. */

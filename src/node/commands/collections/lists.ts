@@ -7,7 +7,7 @@ import { openToMeasure } from '../../exec/scan-size.ts';
 import type { Handler, NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, newElementBytes, overItems, replyTotal } from '../../exec/items.ts';
 import { withRoom } from '../../exec/reservations.ts';
-import { begun, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
+import { begun, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import {
   bytesFrom,
   edit,
@@ -214,22 +214,28 @@ function removeRanks(call: Call, node: NodeParts, ranks: readonly number[]): Res
   return removeInPlace(call, node, list, { key: 1, count: ranks.length, event: 'lrem', remove });
 }
 
-function ltrim(call: Call): void {
+function ltrim(call: Call, node: NodeParts): Rest {
   const start = call.integer(2);
   const stop = Number.isNaN(start) ? NaN : call.integer(3);
   if (Number.isNaN(stop)) return;
   const { list } = call.engine.collections;
-  if (editExisting(call, 1, list)) {
-    const { first, end } = ranksBetween(list.count, start, stop);
-    if (end <= first) {
-      removeWhole(call, 1, list, 'ltrim');
-    } else {
-      if (end < list.count) list.remove(end, list.count - end);
-      if (first > 0) list.remove(0, first);
-      finish(call, 1, list, 'ltrim');
-    }
-  }
+  const isThere = editExisting(call, 1, list);
   call.ok();
+  if (!isThere) return;
+  const { first, end } = ranksBetween(list.count, start, stop);
+  if (end <= first) return removeWhole(call, 1, list, 'ltrim');
+  const behind = list.count - end;
+  const remove = (count: number, done: number): void => {
+    const ofTail = Math.max(0, Math.min(count, behind - done));
+    if (ofTail > 0) list.remove(list.count - ofTail, ofTail);
+    if (count > ofTail) list.remove(0, count - ofTail);
+  };
+  const count = first + behind;
+  // Whole parts are freed, so many small elements cost no more than a few large ones.
+  const together = list.keepsLittle(behind > 0 ? end : 0, behind || first)
+    ? count
+    : Math.max(STEP_ITEMS, list.countOfAverage(STEP_BYTES, count));
+  return removeInPlace(call, node, list, { key: 1, count, event: 'ltrim', together, remove });
 }
 
 function linsert(call: Call, node: NodeParts): Rest {

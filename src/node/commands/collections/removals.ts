@@ -13,6 +13,8 @@ export interface Removal {
   readonly event: string;
   /** For adjacent elements: the rank of the first, or `last` if they are taken from the end. */
   readonly from?: number | 'last';
+  /** The elements of one step, in place of an estimate. */
+  readonly together?: number;
   /** Removes the next `count` elements. Other commands may have used the cursor since the last. */
   readonly remove: (count: number, done: number) => void;
   /** For a removal of all elements: replies with the next `count`, which stay until the end. */
@@ -50,8 +52,9 @@ export function removedTogether({ bytes, tree }: Collection): number {
  *
  * @param kept how many have been read, and are still there
  */
-function nextStep(collection: Collection, { from }: Removal, left: number, kept: number): number {
-  if (from === undefined) return Math.min(left, removedTogether(collection));
+function nextStep(collection: Collection, removal: Removal, left: number, kept: number): number {
+  const { from, together } = removal;
+  if (from === undefined) return Math.min(left, together ?? removedTogether(collection));
   const most = Math.min(left, STEP_ITEMS);
   return from === 'last'
     ? collection.countWithin(collection.count - 1 - kept, most, -1, STEP_BYTES)

@@ -30,6 +30,10 @@ const CHANGES: Record<string, readonly [setUp: Request[], change: Request[]]> = 
     range(24, () => ['RPUSH', '{t}source', 'x'.repeat(200_000)]),
     [['COPY', '{t}source', '{t}copy']],
   ],
+  'a long trim': [
+    range(20, () => ['RPUSH', '{t}source', ...range(1000, () => 'x'.repeat(300))]),
+    [['LTRIM', '{t}source', '-1000', '-1']],
+  ],
   'many copies': [[ranksOf(400)], range(20, () => ['COPY', '{t}source', '{t}copy', 'REPLACE'])],
   'extended strings': [
     range(20, (at) => ['SET', `{t}${at}`, 'x'.repeat(70_000)]),
