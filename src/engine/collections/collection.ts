@@ -150,8 +150,9 @@ export abstract class Collection {
 
   /** Whether the elements outside this range are small enough to rebuild the collection from. */
   protected mayCopyOthers(rank: number, count: number): boolean {
+    if (this.count - count > KEPT_BYTES_MAX) return false;
     let bytes = 0;
-    const add = (): void => void (bytes += this.nameLength);
+    const add = (): void => void (bytes += this.elementBytes);
     this.walk(0, rank, 1, add);
     this.walk(rank + count, this.count - rank - count, 1, add);
     return bytes <= KEPT_BYTES_MAX;

@@ -386,6 +386,7 @@ export class FieldTable extends Collection {
   /** Moves the elements with hashes from `middle` on to part `next`, and returns their count. */
   #moveFrom(middle: number, next: number): number {
     const { parts } = this.store;
+    parts.willChange(this.tree.leaf);
     parts.select(next);
     const target = parts.octets;
     let targetAt = parts.start;

@@ -232,9 +232,10 @@ function ltrim(call: Call, node: NodeParts): Rest {
   };
   const count = first + behind;
   // Whole parts are freed, so many small elements cost no more than a few large ones.
-  const together = list.keepsLittle(behind > 0 ? end : 0, behind || first)
-    ? count
-    : Math.max(STEP_ITEMS, list.countOfAverage(STEP_BYTES, count));
+  const together =
+    list.keepsLittle(0, first) || list.keepsLittle(end, behind)
+      ? count
+      : Math.max(STEP_ITEMS, list.countOfAverage(STEP_BYTES, count));
   return removeInPlace(call, node, list, { key: 1, count, event: 'ltrim', together, remove });
 }
 
