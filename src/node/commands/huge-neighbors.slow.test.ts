@@ -102,6 +102,8 @@ test.each(Object.entries(KINDS))('no edit of a %s copies a huge neighbor', (_, k
   const play = (length: number, edits: Request[]): string[] => {
     ask('DEL', 'k');
     for (const each of kind.setUp((letter) => letter.padEnd(length, '#'))) ask(...each);
+    // The spy has seen it stored.
+    assert(copies.mock.calls.some(([bytes]) => bytes >= length));
     // A long reply may be reading it. That must keep a field whose TTL changes.
     const isRead = !edits.some(([name]) => name === 'HEXPIRE');
     const snapshot = snapshots.take(
@@ -118,6 +120,7 @@ test.each(Object.entries(KINDS))('no edit of a %s copies a huge neighbor', (_, k
     fc.property(fc.array(fc.oneof(...kind.edits), { minLength: 60 }), (edits) => {
       const replies = play(HUGE_BYTES, edits);
       assert(copies.mock.calls.every(([bytes]) => bytes < HUGE_BYTES));
+      assert.doesNotMatch(replies.join('\n'), /^(WRONGTYPE|NOGROUP|OOM|ERR (?!The ID))/m);
       assert.deepEqual(replies, play(2, edits));
     }),
     { numRuns: runs(12) },
@@ -152,3 +155,26 @@ test('a long LTRIM takes steps, at both ends', () => {
   assert.equal(mainClient.replies.at(-2), 'OK');
   assert(mainClient.replies.at(-1) === elements.slice(2700, 3300).join());
 });
+
+test.each([
+  [2, 'is whole'],
+  [4, 'fails'],
+])(
+  'if %i huge values are removed meanwhile, a long read with a limit of 1 MB %s',
+  (removed, outcome) => {
+    const world = new NodeWorld({ tickUs: 50 });
+    const ask = world.mainClient.asker(2000);
+    const huge = ['a', 'b', 'c', 'd'];
+    const fields = Array.from({ length: 30_000 }, (_, at) => `${at}`);
+    ask('HSET', 'k', ...fields.flatMap((name) => [name, '1']));
+    for (const name of huge) ask('HSET', 'k', name, 'x'.repeat(HUGE_BYTES));
+    ask('CONFIG', 'SET', 'output-max', '1mb');
+    assert.equal(world.mainClient.replies.at(-1), 'OK');
+    const reader = world.connect('node', ['HKEYS', 'k']);
+    world.stepUntil(1, () => world.cacheNode.engine.collections.store.snapshots.areTaken);
+    ask('HDEL', 'k', ...huge.slice(0, removed));
+    const [reply] = reader.replies;
+    if (outcome === 'fails') assert.match(reply.slice(0, 100), /changed too much/);
+    else assert.deepEqual(new Set(reply.split(',')), new Set([...fields, ...huge]));
+  },
+);

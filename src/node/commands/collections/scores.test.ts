@@ -38,6 +38,7 @@ it('NX skips an increment whose result is not a number, and other options report
   mainClient.ask(['ZADD', 'z', '-inf', 'm']);
   for (const option of ['NX', 'XX', 'GT', 'LT']) {
     const reply = mainClient.ask(['ZADD', 'z', option, 'INCR', 'inf', 'm']);
-    strictEqual(reply.includes('NaN'), option !== 'NX', option);
+    const failure = '-ERR resulting score is not a number (NaN)\r\n';
+    strictEqual(reply, option === 'NX' ? '$-1\r\n' : failure, option);
   }
 });

@@ -16,6 +16,8 @@ const STREAM = [
   words('XREADGROUP GROUP g c COUNT 4 STREAMS k >'),
 ];
 const FILLERS = range(200).map((at) => ['SET', `f${at}`, 'f'.repeat(FILLER_BYTES)]);
+/** No command has room for this name. */
+const TOO_LONG = { first: 'XADD k 10-1 f v', length: 2_000_000, freed: 1 };
 const CASES = ['XDEL k 9-1', 'XADD k 10-1 f v'].flatMap((first) =>
   [30_000, 100_000, 300_000].flatMap((length) =>
     [1, 3, 6, 12, 20, 30, 50, 100].map((freed) => ({ first, length, freed })),
@@ -36,7 +38,7 @@ test.each([
   await using running = await startCacheNode({ memoryBytes: 8 * 1024 ** 2, policy: 'noeviction' });
   await using client = await WireClient.to(running.port);
   const outcomes = new Set<string>();
-  for (const { first, length, freed } of sampled(CASES, 3)) {
+  for (const { first, length, freed } of [...sampled(CASES, 3), TOO_LONG]) {
     await client.exchange([...STREAM, ...FILLERS, ['DEL', ...range(freed).map((at) => `f${at}`)]]);
     const named = words(request.replace('#', 'c'.repeat(length)));
     const replies = await client.exchange([
@@ -48,12 +50,12 @@ test.each([
     ]);
     const [reply, entries] = replies.slice(-2).map(String);
     const outcome = entries === ':9\r\n' ? 'refused' : 'applied';
-    assert.equal(
-      reply.includes('OOM') || reply.startsWith('-'),
-      outcome === 'refused',
-      `${first}, ${length}, ${freed}`,
-    );
+    const isRight =
+      outcome === 'applied'
+        ? reply.startsWith('*2\r\n') && !reply.includes('\r\n-')
+        : /^(-EXECABORT|\*2\r\n-OOM.*\r\n-OOM)/.test(reply);
+    assert(isRight, `${first}, ${length}, ${freed}: ${outcome}, ${reply.slice(0, 200)}`);
     outcomes.add(outcome);
   }
-  expect(outcomes).toContain('applied');
+  expect(outcomes).toEqual(new Set(['applied', 'refused']));
 });
