@@ -340,7 +340,8 @@ export class OwnLinks implements LinkOwner {
     const onRead = (): void => {
       readAtUs = this.#nowUs();
       this.#readAtUs.set(link, readAtUs);
-      if (session.hasEnded || session.isClosing) leaveIfBlocked();
+      // Never at once, however late it is: the command's reply may be next in the same input.
+      if (session.hasEnded || session.isClosing) timers.defer(leaveIfBlocked);
     };
     link.out.append(MARKER);
     link.add({ ...DISCARD_REPLY, giveReply: onRead }, 0, 0, CHANGES, 1, this.#nowUs());

@@ -116,6 +116,25 @@ describe('a blocking command', () => {
     expect(await text(socket)).toBe(':1\r\n*2\r\n$5\r\nready\r\n$3\r\njob\r\n');
   });
 
+  test.each([
+    ['RPUSH held job', 'BLPOP held 0'],
+    ['RPUSH {held}from job', 'BLMOVE {held}from {held}to LEFT LEFT 0'],
+    ['ZADD held:z 1 job', 'BZPOPMIN held:z 0'],
+  ])('is answered wherever the proxy is descheduled: %s, %s', async (add, take) => {
+    const { runtime } = proxied.node;
+    const { clock } = runtime;
+    const cell = new Int32Array(new SharedArrayBuffer(4));
+    const monotonicUs = (): number => {
+      Atomics.wait(cell, 0, 0, 3);
+      return clock.monotonicUs();
+    };
+    Object.assign(runtime, { clock: { ...clock, monotonicUs } });
+    onTestFinished(() => void Object.assign(runtime, { clock }));
+    const socket = connect({ host: '127.0.0.1', port: proxied.port, allowHalfOpen: true });
+    socket.end(`${add}\r\n${take}\r\n`);
+    expect(await text(socket)).toContain('job');
+  });
+
   test('gives a half-closed client the elements that take many steps to pop', async () => {
     await using client = await open();
     const members = Array.from({ length: 60_000 }, (_, at) => ['1', `${at}`]).flat();
