@@ -70,15 +70,15 @@ export class GroupEdit {
     const { group } = this;
     const { rows } = this.#stream;
     const before = findPending(this.#stream, group, id);
-    const isOwn = before !== undefined && isSameName(before.consumer, consumer.name);
+    const isOwn = before !== undefined && isOwnedBy(rows, consumer.name);
     if (before === undefined) group.pending++;
-    else if (!isOwn) this.#take(before.consumer, id, 0, 1);
+    else if (!isOwn) this.#take(ownerOf(rows), id, 0, 1);
     if (!isOwn) {
       consumer.pending++;
       draftOwned(rows, group, consumer.name).id(id);
       rows.putDraft(rows.seekDraft());
     }
-    putPending(rows, group, { id, consumer: consumer.name, deliveredMs, times });
+    putPending(rows, group, consumer, { id, deliveredMs, times });
   }
 
   /** Assigns newly delivered entries, in id order. They usually follow all pending ones. */
@@ -230,8 +230,8 @@ export class GroupEdit {
   }
 
   /** Records a redelivery to the same consumer. */
-  giveAgain({ id, consumer, times }: Pending, deliveredMs: number): void {
-    putPending(this.#stream.rows, this.group, { id, consumer, deliveredMs, times: times + 1 });
+  giveAgain(consumer: Consumer, { id, times }: Pending, deliveredMs: number): void {
+    putPending(this.#stream.rows, this.group, consumer, { id, deliveredMs, times: times + 1 });
   }
 
   /** Removes the row whose name is the draft, if there is one. */
@@ -247,5 +247,5 @@ function isSameName(one: Uint8Array, other: Uint8Array): boolean {
 }
 
 function keyOf(name: Uint8Array): string {
-  return Buffer.from(name).toString('latin1');
+  return Buffer.from(name.buffer, name.byteOffset, name.length).toString('latin1');
 }

@@ -39,7 +39,8 @@ export interface Consumer {
 /** An entry that was delivered but not acknowledged. */
 export interface Pending {
   readonly id: Uint8Array;
-  readonly consumer: Uint8Array;
+  /** The length of its consumer's name, which may be too long to copy for each lookup. */
+  readonly ownerBytes: number;
   readonly deliveredMs: number;
   readonly times: number;
 }
@@ -105,6 +106,7 @@ function* readRows<Row>(
   for (let isDone = false; !isDone; yield* ahead.splice(0)) isDone = walk.next().done === true;
 }
 
+/** Leaves the cursor on the entry's row, for `ownerOf` and `isOwnedBy`. */
 export function findPending(
   { rows }: Stream,
   { number }: Group,
@@ -287,10 +289,15 @@ export function putConsumer(rows: SortedRows, { number }: Group, consumer: Consu
   rows.putDraft(rank);
 }
 
-export function putPending(rows: SortedRows, { number }: Group, pending: Pending): void {
+export function putPending(
+  rows: SortedRows,
+  { number }: Group,
+  owner: Consumer,
+  pending: Omit<Pending, 'ownerBytes'>,
+): void {
   const draft = draftOf(rows, ROW.pending, number).id(pending.id);
   const rank = rows.seekDraft();
-  draft.double(pending.deliveredMs).double(pending.times).bytes(pending.consumer);
+  draft.double(pending.deliveredMs).double(pending.times).bytes(owner.name);
   rows.putDraft(rank);
 }
 
@@ -338,13 +345,12 @@ function consumerOf({ octets, nameStart, nameLength }: SortedRows, name: Uint8Ar
   };
 }
 
-function pendingOf(rows: SortedRows): Pending {
-  const { octets, nameStart } = rows;
+function pendingOf({ octets, nameStart, nameLength }: SortedRows): Pending {
   const view = viewOf(octets);
   const at = nameStart + PENDING_NAME_BYTES;
   return {
     id: idAt(octets, nameStart + NAME_AT),
-    consumer: ownerOf(rows),
+    ownerBytes: nameLength - OWNER_AT,
     deliveredMs: view.getFloat64(at + IN_PENDING.deliveredMs),
     times: view.getFloat64(at + IN_PENDING.times),
   };

@@ -3,7 +3,8 @@ import { OutputBuffer, viewOf } from '../../../base/runtime/index.ts';
 import { copyId, ID_BYTES } from './entry-ids.ts';
 
 export class RowDraft {
-  readonly out = new OutputBuffer(256, 4096);
+  /** It borrows: a command may draft a long name thousands of times before a garbage collection. */
+  readonly out = OutputBuffer.borrowing(256, 4096);
 
   /** Starts over, with the kind of the row. */
   begin(kind: number): this {

@@ -24,11 +24,14 @@ export const PENDING_NAME_BYTES = 21;
 /** For longer names, a native comparison is faster. */
 export const COMPARED_IN_LOOP_MAX = 256;
 
+/** Shared: a suspended command leaves its cursors behind, and a draft can be as long as a name. */
+const DRAFT = new RowDraft();
+
 export class SortedRows extends List {
   /** Whether the last search found the exact name. */
   isFound = false;
-  /** The name to search for, or the row to store. */
-  readonly draft = new RowDraft();
+  /** The name to search for, or the row to store. It does not outlast a step. */
+  readonly draft = DRAFT;
   /** Whether the cursor is on a row, rather than past the last. */
   #hasRow = false;
   /** By row kind: the rank of the last search. Entries are mostly read and acked in order. */

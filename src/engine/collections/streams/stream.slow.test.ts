@@ -15,6 +15,7 @@ import {
   ownedFrom,
   pendingFrom,
   walkOwnedIds,
+  walkPending,
 } from './groups.ts';
 import type { Stream } from './stream.ts';
 
@@ -161,8 +162,17 @@ class Pair {
     const { pending, stream } = this;
     const [group] = groupsOf(stream);
     const found = [...pendingFrom(stream, group, newId())];
+    const owners: Buffer[] = [];
+    const walkAll = walkPending(stream, group, newId(), (view) => {
+      return owners.push(Buffer.from(view.octets.slice(view.consumerStart, view.consumerEnd))) > 0;
+    });
+    while (walkAll.next().done !== true);
     deepStrictEqual(
-      found.map(({ id, consumer }) => [hex(id), Buffer.from(consumer).toString()]),
+      found.map(({ ownerBytes }) => ownerBytes),
+      owners.map(({ length }) => length),
+    );
+    deepStrictEqual(
+      found.map(({ id }, at) => [hex(id), owners[at].toString()]),
       [...pending].toSorted(([one], [other]) => (one < other ? -1 : 1)),
     );
     strictEqual(group.pending, pending.size);
@@ -171,7 +181,7 @@ class Pair {
     strictEqual(stream.rows.count, 1 + consumers.length + 2 * pending.size);
     for (const consumer of consumers) {
       const { name, pending: count } = consumer;
-      const own = found.filter((each) => Buffer.compare(each.consumer, name) === 0);
+      const own = found.filter((_, at) => owners[at].equals(name));
       strictEqual(count, own.length);
       const owned: string[] = [];
       const walk = walkOwnedIds(stream, group, consumer, (octets, start) =>

@@ -135,7 +135,7 @@ function* settle(call: Call, node: NodeParts, claim: Claim): Work<boolean> {
     hasMore = walk(group, (_id, pending, isThere) => {
       replyBytes +=
         isThere && !isOnlyIds ? writtenBytes(engine.collections.stream) : ENTRY_FRAMING_BYTES;
-      const heldBytes = pending === undefined ? 0 : pendingBytes(pending.consumer.length);
+      const heldBytes = pending === undefined ? 0 : pendingBytes(pending.ownerBytes);
       if (isThere) addedBytes += Math.max(0, ownBytes - heldBytes);
     });
   }

@@ -96,8 +96,8 @@ function* claimNamed(call: Call, node: NodeParts, idleMs: number): Work {
       for (; at < last && call.out.length < stepEnd; at++) {
         parseId(call, at, id);
         const pending = findPending(call.engine.collections.stream, group, id);
-        // The lookup has copied the name.
-        stepEnd -= pending?.consumer.length ?? 0;
+        // Taking the entry copies that name.
+        stepEnd -= pending?.ownerBytes ?? 0;
         const isThere = find(call, id);
         const isTaken = pending
           ? !isThere || !isTooYoung(call, pending, idleMs)
@@ -179,7 +179,7 @@ function* claimFrom(
         if (attempts === count * ATTEMPTS_FACTOR || taken === count) return false;
         if (attempts === last || call.out.length >= stepEnd) return true;
         attempts++;
-        stepEnd -= pending.consumer.length;
+        stepEnd -= pending.ownerBytes;
         const isThere = find(call, next);
         if (isThere && isTooYoung(call, pending, idleMs)) continue;
         taken++;

@@ -10,8 +10,13 @@ const ROW_BYTES = 68;
 /** The size of a pending entry, whose two rows each have the consumer's name. A consumer takes less. */
 export const pendingBytes = (nameLength: number): number => ROW_BYTES + 2 * nameLength;
 
-/** A copy of an argument. For a short name it costs less than a `Buffer` or a view. */
+/** Copying a name up to this length costs less than a view of it. */
+const COPIED_NAME_BYTES_MAX = 64;
+
+/** An argument, valid for the current step. */
 export function nameIn(call: Call, index: number): Uint8Array {
+  if (call.length(index) > COPIED_NAME_BYTES_MAX)
+    return call.bytes.subarray(call.starts[index], call.ends[index]);
   const name = new Uint8Array(call.length(index));
   copyBytes(call.bytes, call.starts[index], name, 0, name.length);
   return name;

@@ -194,7 +194,7 @@ function replyHistory(
     if (stream.isFound) {
       stream.seek(before);
       writeEntry(out, stream);
-      edit.giveAgain(pending, call.nowMs);
+      edit.giveAgain(consumer, pending, call.nowMs);
     } else {
       writeArrayHeader(out, 2);
       writeId(out, id);
@@ -223,7 +223,10 @@ function nextPending(
   return found;
 }
 
-/** The size of the reply. It stops counting above `bytesMax`. */
+/**
+ * The size of the reply. It stops counting above `bytesMax`. A history is taken to include all that
+ * earlier mentions of its stream deliver.
+ */
 export function* replyBytesOf(
   call: Call,
   options: ReadOptions,
@@ -231,9 +234,14 @@ export function* replyBytesOf(
   bytesMax: number,
 ): Work<number> {
   let bytes = 0;
+  const delivered = new Map<string, { readonly count: number; readonly bytes: number }>();
   for (const [at, key] of keys.entries()) {
     const after = entries[at] === HISTORY ? idAfter(call, options, key) : undefined;
     const count = after === undefined ? entries[at] : options.count;
+    const name = keys.length === 1 ? '' : call.text(key);
+    const earlier = delivered.get(name) ?? { count: 0, bytes: 0 };
+    const bytesBefore = bytes;
+    if (after !== undefined && !options.isAcknowledged) bytes += earlier.bytes;
     for (let done = 0; done < count && bytes <= bytesMax; done += STEP_ITEMS) {
       const most = Math.min(STEP_ITEMS, count - done);
       const { stream } = call.engine.collections;
@@ -241,7 +249,7 @@ export function* replyBytesOf(
       invariant(group !== undefined, 'a stream was evicted while it was being read');
       const add = (): void => void (bytes += writtenBytes(stream));
       if (after === undefined)
-        stream.walk(stream.entriesBefore(group.lastId, true) + done, most, 1, add);
+        stream.walk(stream.entriesBefore(group.lastId, true) + earlier.count + done, most, 1, add);
       const pending =
         after && nextPending(call, group, nameIn(call, options.consumer), after, most);
       for (const { id } of pending ?? []) {
@@ -252,6 +260,11 @@ export function* replyBytesOf(
       yield;
       if (pending !== undefined && pending.length < most) break;
     }
+    if (after === undefined && count > 0)
+      delivered.set(name, {
+        count: earlier.count + count,
+        bytes: earlier.bytes + bytes - bytesBefore,
+      });
   }
   return bytes;
 }

@@ -123,19 +123,6 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
 /** The new pending entries, and the consumer. */
 const rowsOf = (entries: number): number => Math.max(0, entries) + 1;
 
-/** An upper bound on the history that is returned again because a stream is named repeatedly. */
-function* repeatedBytes(call: Call, { first, end }: ReadOptions): Generator<undefined, number> {
-  const seen = new Set<number>();
-  let bytes = 0;
-  for (let key = first; key < end; key++) {
-    const ref = call.is(key - first + end, '>') ? 0 : call.find(key);
-    if (ref !== 0 && seen.has(ref)) bytes += call.engine.arena.recordBytes(ref);
-    seen.add(ref);
-    if (key % STREAMS_TOGETHER === 0) yield;
-  }
-  return bytes;
-}
-
 function xreadgroup(call: Call, node: NodeParts): Rest {
   const options = parseRead(call, true);
   if (options === undefined) return;
@@ -146,8 +133,7 @@ function xreadgroup(call: Call, node: NodeParts): Rest {
 function* readOrWait(call: Call, node: NodeParts, options: ReadOptions, mayBlock: boolean): Work {
   const { version } = call;
   const { blockMs = 0, first, end } = options;
-  const repeated = end - first === 1 ? 0 : yield* repeatedBytes(call, options);
-  if (!fitsReply(call, node, repeated) || (yield* read(call, node, options, {}))) return;
+  if (yield* read(call, node, options, {})) return;
   if (!mayBlock) return writeNullArray(call.out, version);
   const batch = { ...options, count: batchOf(options) };
   yield* andThen(

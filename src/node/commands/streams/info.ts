@@ -6,7 +6,7 @@ import {
   groupsOf,
   newId,
   ownedFrom,
-  pendingFrom,
+  walkPending,
   UNKNOWN,
   type Consumer,
   type Group,
@@ -210,16 +210,17 @@ function* writeGroup(target: Target, stream: Stream, group: Group, countMax: num
     lag: lagOf(stream, group),
     'pel-count': group.pending,
     *pending() {
-      const found = yield* pendingOf(stream, group, Math.min(countMax, group.pending));
-      writeArrayHeader(out, found.length);
-      for (const [at, { id, consumer, deliveredMs, times }] of found.entries()) {
-        if (at % TOGETHER === TOGETHER - 1) yield;
+      let left = Math.min(countMax, group.pending);
+      writeArrayHeader(out, left);
+      if (left === 0) return;
+      yield* walkPending(stream, group, newId(), (view) => {
         writeArrayHeader(out, 4);
-        writeId(out, id);
-        writeBulk(out, consumer);
-        writeInteger(out, deliveredMs);
-        writeInteger(out, times);
-      }
+        writeId(out, view.octets, view.idStart);
+        writeBulk(out, view.octets, view.consumerStart, view.consumerEnd);
+        writeInteger(out, view.deliveredMs);
+        writeInteger(out, view.times);
+        return --left > 0;
+      });
     },
     *consumers() {
       writeArrayHeader(out, group.consumers);
@@ -245,8 +246,7 @@ function* writeConsumer(
     'active-time': consumer.activeMs,
     'pel-count': consumer.pending,
     *pending() {
-      const most = Math.min(countMax, consumer.pending);
-      const found = yield* pendingOf(stream, group, most, consumer.name);
+      const found = yield* ownedBy(stream, group, consumer, Math.min(countMax, consumer.pending));
       writeArrayHeader(out, found.length);
       for (const [at, { id, deliveredMs, times }] of found.entries()) {
         if (at % TOGETHER === TOGETHER - 1) yield;
@@ -259,20 +259,16 @@ function* writeConsumer(
   });
 }
 
-/** The first `count` pending entries of the group, or of one consumer. */
-function* pendingOf(
+/** The consumer's first `count` pending entries. */
+function* ownedBy(
   stream: Stream,
   group: Group,
+  { name }: Consumer,
   count: number,
-  consumer?: Uint8Array,
 ): Generator<undefined, Pending[]> {
   const found: Pending[] = [];
   if (count === 0) return found;
-  const all =
-    consumer === undefined
-      ? pendingFrom(stream, group, newId())
-      : ownedFrom(stream, group, consumer, newId());
-  for (const pending of all) {
+  for (const pending of ownedFrom(stream, group, name, newId())) {
     if (found.push(pending) === count) break;
     if (found.length % TOGETHER === 0) yield;
   }

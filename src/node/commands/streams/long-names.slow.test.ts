@@ -59,3 +59,54 @@ test.each([
   }
   expect(outcomes).toEqual(new Set(['applied', 'refused']));
 });
+
+const LONG = 'n'.repeat(1024 ** 2);
+const times = (count: number, word: string): string[] => range(count).map(() => word);
+
+test.each([
+  ['an owner that keeps its entry', ['g', 'c', '1000000', ...times(200, '1-1')]],
+  ['a consumer that takes an entry', ['g', LONG, '0', ...times(200, '1-1')]],
+  ['a consumer that finds none', ['g', LONG, '0', ...times(200, '9-9')]],
+  ['a group', [LONG, 'c', '0', ...times(10_000, '1-1'), 'FORCE']],
+])('XCLAIM does not pile up copies of the name of %s', async (_, named) => {
+  await using running = await startCacheNode({ memoryBytes: 64 * 1024 ** 2 });
+  await using client = await WireClient.to(running.port);
+  await client.exchange([
+    words('XADD k 1-1 f v'),
+    words('XGROUP CREATE k g 0'),
+    words(`XGROUP CREATE k ${LONG} 0`),
+    words(`XREADGROUP GROUP g ${LONG} STREAMS k >`),
+  ]);
+  let least = process.memoryUsage().arrayBuffers;
+  let grown = 0;
+  const measure = (): void => {
+    const { arrayBuffers } = process.memoryUsage();
+    least = Math.min(least, arrayBuffers);
+    grown = Math.max(grown, arrayBuffers - least);
+  };
+  const timer = setInterval(measure, 1);
+  const reply = await client.ask('XCLAIM', 'k', ...named, 'JUSTID');
+  clearInterval(timer);
+  measure();
+  expect(String(reply)).toMatch(/^\*/);
+  expect(grown).toBeLessThan(24 * LONG.length);
+});
+
+test('a stream that is named repeatedly is refused only if the reply is too long', async () => {
+  await using running = await startCacheNode({ outputBytesMax: 4 * 1024 ** 2 });
+  await using client = await WireClient.to(running.port);
+  const read = async (...ids: string[]): Promise<string> => {
+    const request = [...words('XREADGROUP GROUP g c COUNT 1 STREAMS'), ...times(ids.length, 'k')];
+    return String((await client.exchange([[...request, ...ids]]))[0]);
+  };
+  await client.exchange([
+    words('XADD k 1-1 f small'),
+    ...range(9).map((at) => words(`XADD k ${at + 2}-1 f ${LONG}`)),
+    words('XGROUP CREATE k g 0'),
+  ]);
+  // The second mention delivers a large entry, which each history would repeat.
+  expect(await read('>', '>', ...times(5, '1-1'))).toMatch(/^-ERR the reply has/);
+  expect(String(await client.ask('XPENDING', 'k', 'g'))).toMatch(/^\*4\r\n:0\r\n/);
+  expect((await read('>', ...times(50, '0'))).match(/small/g)).toHaveLength(51);
+  expect((await read(...times(50, '0'))).match(/small/g)).toHaveLength(50);
+});

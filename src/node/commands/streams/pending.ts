@@ -151,7 +151,9 @@ function* writeSummary({ head, out }: LongReply, stream: Stream, group: Group): 
 function replyListed(call: Call, node: NodeParts, group: Group, listed: Listed): Rest {
   const { nowMs } = call;
   const { stream } = call.engine.collections;
-  const consumer = listed.consumer === undefined ? undefined : nameIn(call, listed.consumer);
+  // The reply may outlast the request's buffer.
+  const consumer =
+    listed.consumer === undefined ? undefined : new Uint8Array(nameIn(call, listed.consumer));
   return replyInSteps(call, node, {
     collections: [stream],
     write: (reply) =>
