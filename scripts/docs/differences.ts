@@ -46,7 +46,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - Keys are limited to 64 KiB, and values to 64 MiB by default. \`proto-max-bulk-len\` raises the latter to at most 512 MiB, or 256 MiB in a cluster.
 - \`XREADGROUP\` returns at most 1,000 entries per stream, and about 10,000 in total, if it has blocked, or if all would not fit into a reply or into memory.
 - A blocked client that is woken skips those of its keys that have got another type, as in Redis 7.0. Redis 8.8 replies with \`WRONGTYPE\`.
-- As in Redis 7.0, \`SORT\` takes an empty weight for 0 and skips its leading spaces, and a cursor may be empty or negative. Redis 8.8 refuses these, and accepts some scores just outside the range of a double.
+- As in Redis 7.0, \`SORT\` takes an empty weight for 0 and skips its leading spaces, and a cursor may be empty or negative. Redis 8.8 refuses these, and accepts a cursor with leading spaces, and some scores just outside the range of a double.
 - \`SWAPDB\` fails the transactions of all clients that watch a key in either database.
 - HyperLogLogs have the same bytes as in Redis, with \`hll-sparse-max-bytes\` fixed at 3000. \`PFCOUNT\` does not count as a change for \`WATCH\` and tracking.
 - Distances stored by \`STOREDIST\` can differ from those of Redis in their last digits. Scores and Lua numbers are printed with the fewest digits that parse to the same number; Redis occasionally prints one more.
@@ -54,7 +54,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - \`COMMAND INFO\` and \`COMMAND DOCS\` accept 2,000 names.
 - A node stops executing a client's commands at \`output-pause\` (1 MB) of unread replies. If the client sends a whole pipeline before it reads, as redis-py does, the node buffers requests up to an eighth of \`max-input\`, then replies up to \`max-unread\`, and then disconnects it.
 - Requests that are pipelined behind a blocked command such as \`BLPOP\` are buffered up to an eighth of \`max-input\`, so that a disconnect is seen. A client that leaves behind a longer pipeline, or while half of \`max-input\` is used, can still take an element.
-- A client that resets its connection to a node abandons the requests that it has pipelined behind long work; a proxy may already have forwarded them. A kernel resets a connection if it is closed with unread replies, or if one arrives while it still has requests to send. After an orderly close they are executed, until one blocks, 64 MiB of replies are discarded, or 30 s have passed since a reply failed. A half-closed client still gets the reply to a \`WAIT\` that ends within 30 s.
+- A client that resets its connection to a node abandons the requests that it has pipelined behind long work; a proxy may already have forwarded them. A kernel resets a connection if it is closed with unread replies, or if one arrives while it still has requests to send. After an orderly close they are executed, until one blocks or is paused, 64 MiB of replies are discarded, or 30 s have passed since a reply failed. A half-closed client still gets the reply to a \`WAIT\` that ends within 30 s.
 - When \`LMOVE\` has no room to copy a large element, the source's keyspace events precede the destination's.
 - With more than 32,768 awaited keys, \`total_blocking_keys\` and \`total_blocking_keys_on_nokey\` in \`INFO\` can count a key more than once.
 - Before \`AUTH\`, a request can have 10 arguments of 16 KiB each, as in Redis.
@@ -69,7 +69,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - For quick commands, \`INFO commandstats\` estimates the times from one call in 64. The counts of calls are exact.
 - \`FUNCTION STATS\` shows a running function only on its node and in its namespace, with the arguments truncated as in \`SLOWLOG\`.
 - \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
-- A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time. If its collection is deleted meanwhile, that memory counts towards the tenant's share of a full node. The command fails, or its client is disconnected if the reply has begun, once the node would have evicted that collection for another tenant, or the tenant grows beyond its share by more than it can evict. On a full replica, it is enough that the tenant grows by 1%, counting that collection.
+- A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time. It fails if other clients change or trim more of its collection than the limit of a reply. If its collection is deleted meanwhile, that memory counts towards the tenant's share of a full node. The command fails, or its client is disconnected if the reply has begun, once the node would have evicted that collection for another tenant, or the tenant grows beyond its share by more than it can evict. On a full replica, it is enough that the tenant grows by 1%, counting that collection.
 
 ## Scripts and transactions
 

@@ -175,6 +175,22 @@ test('a blocked client is released by its timeout, by CLIENT UNBLOCK or by a pus
   expect((await both).map(String)).toEqual(['*2\r\n$5\r\nqueue\r\n$1\r\n1\r\n', ':1\r\n']);
 });
 
+test('a blocking command accepts a timeout whose deadline fits 63 bits', async () => {
+  await using node = await startCacheNode();
+  await using waiter = await WireClient.to(node.port);
+  await using other = await WireClient.to(node.port);
+  for (const seconds of ['1e15', `${Number.MAX_SAFE_INTEGER}`]) {
+    const popped = waiter.ask('BLPOP', 'queue', seconds);
+    await expect
+      .poll(async () => String(await other.ask('INFO', 'clients')))
+      .toContain('blocked_clients:1\r\n');
+    await other.ask('RPUSH', 'queue', 'job');
+    expect(String(await popped)).toContain('job');
+  }
+  for (const seconds of ['9223372036854775', '1e16'])
+    expect(String(await waiter.ask('BLPOP', 'queue', seconds))).toContain('out of range');
+});
+
 test('a disconnected client pops nothing, however its connection was closed', async () => {
   await using node = await startCacheNode();
   await using other = await WireClient.to(node.port);

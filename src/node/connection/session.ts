@@ -209,8 +209,10 @@ export class Session extends SessionState implements ConnectionHandler {
 
   onEnd(): void {
     if (this.#isGathered) this.#node.turn.executeGathered();
-    // A client that has left must not take the element that it was waiting for.
-    if (this.blocked?.reason === 'key') this.leave();
+    // A client that has left must not take the element that it was waiting for. As in Redis, its
+    // paused request is dropped too: it may have timed out, and sent that again.
+    const isPaused = this.blocked?.reason === 'pause' && !this.hasKept();
+    if (this.blocked?.reason === 'key' || isPaused) this.leave();
     else this.proxy.whenEnded?.();
     if (this.closed) return;
     const reason = this.blocked?.reason;

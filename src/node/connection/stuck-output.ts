@@ -13,7 +13,7 @@ import type { Session } from './session.ts';
 /** How far a client is read ahead; short of input memory, including its waiting request. Reading detects a disconnect. */
 const READ_AHEAD_BYTES_MAX = 64 * 1024;
 
-/** The same while it waits for a lock: about as much as it can execute in its next turn. */
+/** The same while it waits for a lock or a pause: about as much as it can execute in its next turn. */
 const LOCKED_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Longer than the usual pauses of a client that does read, which should get back-pressure. */
@@ -52,12 +52,14 @@ export function hasReadEnough(session: Session, node: ReadAheadHost): boolean {
 
 /**
  * A client that is blocked on a key is read far ahead: if its disconnect went unseen, it would take an
- * element. So is one that waits for a lock, since the next lock may begin before its socket is read again.
+ * element. So is one that is paused, and one that waits for a lock, since the next lock may begin before
+ * its socket is read again.
  */
 export function readsFarAhead(session: Session, node: ReadAheadHost): boolean {
   const { blocked, proxy, reader, namespace } = session;
   if (blocked?.reason === 'key' || proxy.isBlocked) return mayReadAhead(reader, node);
-  if (blocked?.reason !== 'namespace' || reader.bytesCarried >= LOCKED_BYTES_MAX) return false;
+  const isHeld = blocked?.reason === 'namespace' || blocked?.reason === 'pause';
+  if (!isHeld || reader.bytesCarried >= LOCKED_BYTES_MAX) return false;
   // All that is read ahead counts as one pipeline.
   if (namespace?.rules?.requests?.limitsPipelines === true) return false;
   return node.clientMemory.inputBytes < node.settings.inputBytesMax / 8;

@@ -18,6 +18,8 @@ import { countAfter, namedHead, popMembers } from './sorted-set-pops.ts';
 import { mayPop } from './reply-sizes.ts';
 
 const MS_PER_SECOND = 1000;
+/** Redis keeps the deadline in a signed 64-bit integer. */
+const DEADLINE_MS_MAX = 2 ** 63;
 
 /** The timeout in an argument, in milliseconds, rounded up; NaN after an error reply. */
 function timeoutIn(call: Call, index: number): number {
@@ -27,7 +29,7 @@ function timeoutIn(call: Call, index: number): number {
     extendedOf(call.bytes, call.starts[index], call.ends[index]) === undefined;
   if (Number.isNaN(ms) || overflows) call.fail('ERR timeout is not a float or out of range');
   else if (ms < 0) call.fail('ERR timeout is negative');
-  else if (ms > Number.MAX_SAFE_INTEGER) call.fail('ERR timeout is out of range');
+  else if (ms >= DEADLINE_MS_MAX - call.nowMs) call.fail('ERR timeout is out of range');
   else return ms;
   return NaN;
 }

@@ -39,6 +39,27 @@ describe.each(['node', 'proxy'])('at a %s', (kind) => {
     cluster.run(50);
     expect(world.ask(producer, ['LLEN', FIRST])).toBe('1');
   });
+
+  test.each<Request[]>([
+    [POP],
+    [['LPOP', FIRST]],
+    [['RPUSH', FIRST, 'again']],
+    [['LLEN', FIRST], ['LPOP', FIRST], LARGE],
+    [['MULTI'], ['LPOP', FIRST], ['EXEC']],
+  ])('a paused request is dropped if its client leaves: case %#', (...pipeline) => {
+    const world = new World();
+    const { cluster } = world;
+    const host = kind === 'node' ? world.primary : 'x1';
+    const [leaver, patient] = [world.connect('slow', host), world.connect('slow', host)];
+    world.ask(patient, ['RPUSH', FIRST, 'job']);
+    expect(world.ask(cluster.connect(host), ['CLIENT', 'PAUSE', '200', 'WRITE'])).toBe('OK');
+    leaver.send(...pipeline);
+    cluster.run(50);
+    leaver.use((connection) => connection.close());
+    expect(world.ask(patient, ['RPUSH', FIRST, 'next'])).toBe('2');
+    cluster.run(50);
+    expect(world.ask(patient, ['LRANGE', FIRST, '0', '-1'])).toBe('job,next');
+  });
 });
 
 test.each(['node', 'proxy'])('at a %s, a pipeline beyond max-input gets back-pressure', (kind) => {
