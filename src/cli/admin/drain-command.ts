@@ -91,6 +91,6 @@ function shardsOn({ primaries, replicas, learners }: NodeView): number {
 function stuck(node: NodeView, problems: readonly string[]): CachectlError {
   const why = problems.length === 0 ? '' : ` (${problems.join('; ')})`;
   const message = `no other node can take the ${plural(shardsOn(node), 'shard')} of ${node.name}${why}`;
-  const hint = `Start another node in a separate zone, lower the tenants' --replicas, or keep this one: cachectl node undrain ${node.name}`;
+  const hint = `Start another node in a separate zone, free memory on the others, lower the tenants' --replicas, or keep this one: cachectl node undrain ${node.name}`;
   return new CachectlError('ERR_CACHECTL_FAILED', message, { hint });
 }

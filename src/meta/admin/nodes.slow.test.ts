@@ -125,6 +125,28 @@ describe('draining a node', () => {
     expect(nodes.get(b)?.state).toBe('down');
   });
 
+  test.each([
+    [100_000, 0, undefined, true],
+    [900_000, 900_000, /: keys will be evicted$/, true],
+    [900_000, 100_000, /: keys will be evicted, and shards that do not fit stay/, false],
+    [900_000, 0, /: shards that do not fit stay until there is room$/, false],
+  ])(
+    'with %i bytes used and %i evictable, warns of what then happens',
+    (usedBytes, evictableBytes, warning, isMoved) => {
+      const { world, stubs } = worldOf({ a: {}, b: {}, c: {} });
+      world.placeShards([{ primary: a, replicas: [c] }]);
+      for (const stub of stubs) stub.memory = { usedBytes, evictableBytes };
+      stubs[0].positions = [at(0, 0)];
+      stubs[0].stored = { bytes: usedBytes, items: 1 };
+      world.run(2000);
+      const { warnings } = world.call('node.drain', { node: 'a' });
+      expect(warnings).toEqual(warning === undefined ? [] : [expect.stringMatching(warning)]);
+      world.run(2000);
+      const moves = [...world.leader.state.moves.values()];
+      expect(moves.some(({ to }) => to === b)).toBe(isMoved);
+    },
+  );
+
   test('follows its plan, and planning changes nothing', () => {
     const { world } = worldOf({ a: {}, b: {}, c: {} });
     world.placeShards([

@@ -320,9 +320,18 @@ export function warnOfNowhereToGo(
     (sum, { id, memoryBytes }) => sum + Math.max(0, memoryBytes - usedBytes(id)),
     0,
   );
-  if (others.length > 0 && usedBytes(node.id) > freeBytes) {
-    warnings.push(
-      `it uses ${formatSize(usedBytes(node.id))}, and the others have ${formatSize(freeBytes)} free: keys will be evicted`,
-    );
-  }
+  if (others.length === 0 || usedBytes(node.id) <= freeBytes) return;
+  const evictableBytes = others.reduce(
+    (sum, { id }) => sum + (fleet.members.get(id)?.heartbeat?.evictableBytes ?? 0),
+    0,
+  );
+  const outcomes = [
+    evictableBytes > 0 ? 'keys will be evicted' : [],
+    usedBytes(node.id) > freeBytes + evictableBytes
+      ? 'shards that do not fit stay until there is room'
+      : [],
+  ].flat();
+  warnings.push(
+    `it uses ${formatSize(usedBytes(node.id))}, and the others have ${formatSize(freeBytes)} free: ${outcomes.join(', and ')}`,
+  );
 }

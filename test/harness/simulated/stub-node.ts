@@ -45,6 +45,7 @@ export class StubNode {
   stored = { bytes: 0, items: 0 };
   lagMs = 0;
   reportsNoLease = false;
+  memory: Partial<Pick<HeartbeatCall, 'usedBytes' | 'evictableBytes'>> = {};
   /** The boot ids of dead nodes that it says it cannot reach. */
   absent: string[] = [];
   answersSeals = true;
@@ -159,6 +160,7 @@ export class StubNode {
       ...(this.reportsNoLease ? { hasNoLease: true } : {}),
       ...(this.absent.length > 0 ? { absent: this.absent } : {}),
       memoryBytes: 1024 * 1024,
+      ...this.memory,
     });
   }
 
