@@ -128,8 +128,9 @@ describe('draining a node', () => {
   test.each([
     [100_000, 0, undefined, true],
     [900_000, 900_000, /: keys will be evicted$/, true],
-    [900_000, 100_000, /: keys will be evicted, and shards that do not fit stay/, false],
-    [900_000, 0, /: shards that do not fit stay until there is room$/, false],
+    [900_000, 100_000, /^no other node has memory for 1 shard/, false],
+    // Only the node that has its replica would make the total suffice.
+    [600_000, 0, /^no other node has memory for 1 shard/, false],
   ])(
     'with %i bytes used and %i evictable, warns of what then happens',
     (usedBytes, evictableBytes, warning, isMoved) => {

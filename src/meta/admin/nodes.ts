@@ -2,7 +2,6 @@
 import {
   bootFingerprint,
   few,
-  formatSize,
   holders,
   METADATA_KEYS,
   nodeRecordSchema,
@@ -17,6 +16,7 @@ import {
   plural,
 } from '../../model/index.ts';
 import { type Draft, settled, type Stored } from '../change/index.ts';
+import { memoryWarnings } from './drain-memory.ts';
 import {
   checkRevision,
   conflict,
@@ -315,23 +315,6 @@ export function warnOfNowhereToGo(
     );
     return;
   }
-  const usedBytes = (id: NodeId) => reported(id) ?? 0;
-  const freeBytes = others.reduce(
-    (sum, { id, memoryBytes }) => sum + Math.max(0, memoryBytes - usedBytes(id)),
-    0,
-  );
-  if (others.length === 0 || usedBytes(node.id) <= freeBytes) return;
-  const evictableBytes = others.reduce(
-    (sum, { id }) => sum + (fleet.members.get(id)?.heartbeat?.evictableBytes ?? 0),
-    0,
-  );
-  const outcomes = [
-    evictableBytes > 0 ? 'keys will be evicted' : [],
-    usedBytes(node.id) > freeBytes + evictableBytes
-      ? 'shards that do not fit stay until there is room'
-      : [],
-  ].flat();
-  warnings.push(
-    `it uses ${formatSize(usedBytes(node.id))}, and the others have ${formatSize(freeBytes)} free: ${outcomes.join(', and ')}`,
-  );
+  const movable = shards.filter((shard) => !stuck.includes(shard));
+  warnings.push(...memoryWarnings(fleet, movable, others));
 }

@@ -1,5 +1,5 @@
 /** Reads and writes consumer group state, converting the rows of `sorted-rows.ts` to objects. */
-import { copyBytes, viewOf } from '../../../base/runtime/index.ts';
+import { copyBytes, freeNow, POOLED_BYTES_MIN, viewOf } from '../../../base/runtime/index.ts';
 import { copyId, ID_BYTES, idAt, increment } from './entry-ids.ts';
 import type { RowDraft } from './row-draft.ts';
 import {
@@ -69,7 +69,10 @@ export function countGroups({ rows }: Stream): number {
   return rows.seekDraft();
 }
 
-/** In the order of their names. The stream must not change during the iteration. */
+/**
+ * In the order of their names. The stream must not change during the iteration, and a name is valid
+ * only until the next group is read.
+ */
 export function groupsOf(stream: Stream): Generator<Group> {
   const { rows } = stream;
   const read = (): Group => groupOf(rows, copyOf(rows, NUMBER_AT, GROUP_VALUE_BYTES));
@@ -94,8 +97,11 @@ export function consumersOf({ rows }: Stream, { number, consumers }: Group): Gen
   return readRows(rows, first, first + consumers, read);
 }
 
-/** Reads a few hundred rows ahead, so the caller may move the cursor. */
-function* readRows<Row>(
+/**
+ * Reads a few hundred rows ahead, so the caller may move the cursor. It frees long names, of which V8
+ * would let a gigabyte pile up.
+ */
+function* readRows<Row extends { readonly name: Uint8Array }>(
   rows: SortedRows,
   first: number,
   end: number,
@@ -103,7 +109,14 @@ function* readRows<Row>(
 ): Generator<Row> {
   const ahead: Row[] = [];
   const walk = walkRows(rows, first, end, () => ahead.push(read()) > 0);
-  for (let isDone = false; !isDone; yield* ahead.splice(0)) isDone = walk.next().done === true;
+  for (let isDone = false; !isDone;) {
+    isDone = walk.next().done === true;
+    for (const row of ahead.splice(0)) {
+      yield row;
+      const { buffer, length } = row.name;
+      if (length >= POOLED_BYTES_MIN && buffer instanceof ArrayBuffer) freeNow(buffer);
+    }
+  }
 }
 
 /** Leaves the cursor on the entry's row, for `ownerOf` and `isOwnedBy`. */

@@ -16,7 +16,7 @@ import { writeName, writeValue } from './replies.ts';
 import { ofSet } from './sets.ts';
 import { ofSortedSet } from './sorted-sets.ts';
 import { eachOf, ELEMENT_BYTES, PIECE_BYTES } from './walks.ts';
-import { fitsReply, mayPop } from './reply-sizes.ts';
+import { mayPop } from './reply-sizes.ts';
 
 /** To pick one element in three or more, a full walk is faster than seeking each. */
 const WALK_SHARE = 3;
@@ -120,8 +120,6 @@ function replyPicks<Of extends Collection>(
   }
   // Many repeated picks are streamed to the client, so their total size does not matter.
   const isStreamed = count < 0 && !atomic.isRunning && picked > STEP_ITEMS;
-  const expectedBytes = (picked * collection.bytes) / collection.tree.count;
-  if (count < 0 && !isStreamed && !fitsReply(call, node, expectedBytes)) return;
   return replyInSteps(call, node, {
     collections: [collection],
     isStreamed,
@@ -242,8 +240,8 @@ function spop(call: Call, node: NodeParts): Rest {
     else call.null();
     return;
   }
-  // Estimate the reply size from the first members.
-  if (!mayPop(call, node, set, count, true)) return;
+  // The first members stand for those that are drawn, with a margin.
+  if (!mayPop(call, node, set, count + Math.floor(count / 8), true)) return;
   const popped = Math.min(count, set.count);
   const isAll = popped === set.count;
   if (call.count === 3) writeSetHeader(call.out, popped, call.version);

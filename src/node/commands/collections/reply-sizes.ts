@@ -2,7 +2,12 @@
  * Refuses a reply above the reply limit before it is built. That matters where arguments can name
  * one element many times, and where a command removes what it returns.
  */
-import type { Collection, FieldTable } from '../../../engine/index.ts';
+import {
+  KEY_LENGTH_MAX,
+  SortedSet,
+  type Collection,
+  type FieldTable,
+} from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { replyTooLong } from '../../exec/errors.ts';
 import type { NodeParts } from '../../node-parts.ts';
@@ -11,6 +16,9 @@ import type { NodeParts } from '../../node-parts.ts';
 export const FRAMING_BYTES_MAX = 48;
 /** The least RESP overhead per element. */
 const FRAMING_BYTES_MIN = 6;
+/** The header of a member with its score. */
+const PAIR_BYTES = 4;
+const SCORE_LENGTH_MAX = 25;
 
 /** Whether a reply of at least `bytes` may be built; otherwise it replies with an error. */
 export function fitsReply(call: Call, { clientMemory, atomic }: NodeParts, bytes: number): boolean {
@@ -42,15 +50,32 @@ function fitsEnd(
   const taken = Math.min(count, collection.count);
   const bytesMax = collection.bytes + taken * FRAMING_BYTES_MAX;
   if (bytesMax <= node.clientMemory.replyBytesMax) return true;
-  return fitsReply(call, node, bytesAtEnd(collection, taken, isAtStart));
+  // The reply may begin with one of the request's keys.
+  const keyBytes = Math.min(KEY_LENGTH_MAX, call.ends[call.count - 1] - call.starts[0]);
+  const headBytes = FRAMING_BYTES_MAX + keyBytes;
+  return fitsReply(call, node, headBytes + bytesAtEnd(collection, taken, isAtStart));
 }
 
 function bytesAtEnd(collection: Collection, taken: number, isAtStart: boolean): number {
-  let bytes = taken * FRAMING_BYTES_MAX;
+  let bytes = 0;
   const first = isAtStart ? 0 : collection.count - taken;
-  collection.walk(first, taken, 1, () => (bytes += collection.nameLength));
+  collection.walk(first, taken, 1, () => {
+    bytes += bulkBytes(collection.nameLength);
+    if (collection instanceof SortedSet)
+      bytes += PAIR_BYTES + bulkBytes(lengthOf(collection.score));
+  });
   return bytes;
 }
+
+/** The length of a number's text; the longest possible, unless it is a small integer. */
+function lengthOf(value: number): number {
+  if (!Number.isSafeInteger(value) || Object.is(value, -0)) return SCORE_LENGTH_MAX;
+  let length = value < 0 ? 2 : 1;
+  for (let rest = Math.abs(value); rest >= 10; rest /= 10) length++;
+  return length;
+}
+
+const bulkBytes = (length: number): number => FRAMING_BYTES_MIN - 1 + lengthOf(length) + length;
 
 /** The same for a collection that is being edited, which is closed after an error reply. */
 export function mayPop(

@@ -101,6 +101,9 @@ interface Keys {
   readonly domain: Domain;
 }
 
+/** The key that a pattern names for one element. */
+const patternKey = new Uint8Array(KEY_LENGTH_MAX);
+
 /** Resolves a pattern for an element to a string or hash field value; undefined if missing. */
 function lookUp({ engine, domain }: Keys, pattern: Buffer, element: Buffer): Buffer | undefined {
   if (pattern === SELF || pattern.equals(SELF)) return element;
@@ -109,9 +112,12 @@ function lookUp({ engine, domain }: Keys, pattern: Buffer, element: Buffer): Buf
   const arrow = pattern.indexOf(FIELD_ARROW, star + 1);
   const hasField = arrow !== -1 && arrow + FIELD_ARROW.length < pattern.length;
   const end = hasField ? arrow : pattern.length;
-  if (end - 1 + element.length > KEY_LENGTH_MAX) return undefined;
-  const key = Buffer.concat([pattern.subarray(0, star), element, pattern.subarray(star + 1, end)]);
-  const ref = engine.find(domain, key, 0, key.length);
+  const length = end - 1 + element.length;
+  if (length > KEY_LENGTH_MAX) return undefined;
+  copyBytes(pattern, 0, patternKey, 0, star);
+  copyBytes(element, 0, patternKey, star, element.length);
+  copyBytes(pattern, star + 1, patternKey, star + element.length, end - star - 1);
+  const ref = engine.find(domain, patternKey, 0, length);
   if (ref === 0) return undefined;
   const { arena, collections } = engine;
   const isHash = arena.isCollection(ref) && collections.typeOf(ref) === TYPE.hash;

@@ -1,6 +1,7 @@
 /** Transfers pending entries to the consumer in argument 3, in steps, and writes them to the reply. */
 import {
   compareIds,
+  KeySet,
   type Consumer,
   type Group,
   type GroupEdit,
@@ -129,14 +130,16 @@ function* settle(call: Call, node: NodeParts, claim: Claim): Work<boolean> {
   let [replyBytes, addedBytes] = [0, 0];
   const ownBytes = pendingBytes(call.length(3));
   const walk = claim.walk();
+  const seen = claim.repeatsMax > 1 ? new KeySet(engine.hash) : undefined;
   for (let hasMore = true; hasMore; yield) {
     const group = openGroup(call, 1, 2);
     invariant(group !== undefined, GONE);
-    hasMore = walk(group, (_id, pending, isThere) => {
+    hasMore = walk(group, (id, pending, isThere) => {
       replyBytes +=
         isThere && !isOnlyIds ? writtenBytes(engine.collections.stream) : ENTRY_FRAMING_BYTES;
       const heldBytes = pending === undefined ? 0 : pendingBytes(pending.ownerBytes);
-      if (isThere) addedBytes += Math.max(0, ownBytes - heldBytes);
+      if (isThere && ownBytes > heldBytes && seen?.add(id, 0, id.length) !== false)
+        addedBytes += ownBytes - heldBytes;
     });
   }
   if (!fitsReply(call, node, replyBytes)) return false;

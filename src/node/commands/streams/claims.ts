@@ -20,6 +20,8 @@ const COUNT_MAX = 2 ** 59 - 1;
 
 const COUNT_DEFAULT = 100;
 const FIRST_ID = 5;
+/** No stored entry is smaller. */
+const ENTRY_BYTES_MIN = 4;
 const NO_COUNT = 'ERR COUNT must be > 0';
 const idleText = (name: string): string => `ERR Invalid min-idle-time argument for ${name}`;
 const optionText = (name: string): string => `ERR Invalid ${name} option argument for XCLAIM`;
@@ -228,7 +230,10 @@ export const CLAIM_COMMANDS: readonly NodeCommand[] = [
     syntax:
       'key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] ' +
       '[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]',
-    extraBytesOf: (call) => bytesOfArguments(rowBytes(call, 3, call.count - FIRST_ID), 1),
+    extraBytesOf: (call, sizes) => {
+      const rows = Math.min(call.count - FIRST_ID, sizes.most(call, 1) / ENTRY_BYTES_MIN);
+      return bytesOfArguments(rowBytes(call, 3, Math.ceil(rows)), 1);
+    },
     run: xclaim,
   }),
   ofStream({

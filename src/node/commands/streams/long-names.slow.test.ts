@@ -63,12 +63,21 @@ test.each([
 const LONG = 'n'.repeat(1024 ** 2);
 const times = (count: number, word: string): string[] => range(count).map(() => word);
 
+const claim = (...named: string[]): string[][] => [['XCLAIM', 'k', ...named, 'JUSTID']];
+const repeat = (request: string): string[][] => range(100).map(() => words(request));
+
 test.each([
-  ['an owner that keeps its entry', ['g', 'c', '1000000', ...times(200, '1-1')]],
-  ['a consumer that takes an entry', ['g', LONG, '0', ...times(200, '1-1')]],
-  ['a consumer that finds none', ['g', LONG, '0', ...times(200, '9-9')]],
-  ['a group', [LONG, 'c', '0', ...times(10_000, '1-1'), 'FORCE']],
-])('XCLAIM does not pile up copies of the name of %s', async (_, named) => {
+  ['XCLAIM that leaves an entry to its owner', claim('g', 'c', '1000000', ...times(200, '1-1'))],
+  ['XCLAIM that takes an entry', claim('g', LONG, '0', ...times(200, '1-1'))],
+  ['XCLAIM that finds none', claim('g', LONG, '0', ...times(200, '9-9'))],
+  ['XCLAIM in a long group', claim(LONG, 'c', '0', ...times(10_000, '1-1'), 'FORCE')],
+  ['XCLAIM for a new consumer', claim('g', `${LONG}2`, '0', ...times(200, '1-1'))],
+  ['XPENDING', [...claim('g', 'c', '0', '1-1'), ...repeat('XPENDING k g')]],
+  [
+    'SORT',
+    [['RPUSH', 'l', ...times(2000, '1')], words(`SORT l BY ${LONG.slice(0, 60_000)}* LIMIT 0 1`)],
+  ],
+])('%s does not pile up copies of a long name', async (_, requests) => {
   await using running = await startCacheNode({ memoryBytes: 64 * 1024 ** 2 });
   await using client = await WireClient.to(running.port);
   await client.exchange([
@@ -85,10 +94,10 @@ test.each([
     grown = Math.max(grown, arrayBuffers - least);
   };
   const timer = setInterval(measure, 1);
-  const reply = await client.ask('XCLAIM', 'k', ...named, 'JUSTID');
+  const replies = await client.exchange(requests);
   clearInterval(timer);
   measure();
-  expect(String(reply)).toMatch(/^\*/);
+  expect(String(replies.at(-1))).toMatch(/^\*/);
   expect(grown).toBeLessThan(24 * LONG.length);
 });
 
@@ -109,4 +118,13 @@ test('a stream that is named repeatedly is refused only if the reply is too long
   expect(String(await client.ask('XPENDING', 'k', 'g'))).toMatch(/^\*4\r\n:0\r\n/);
   expect((await read('>', ...times(50, '0'))).match(/small/g)).toHaveLength(51);
   expect((await read(...times(50, '0'))).match(/small/g)).toHaveLength(50);
+});
+
+test('a transaction may claim more ids than its stream has entries', async () => {
+  await using running = await startCacheNode({ memoryBytes: 8 * 1024 ** 2 });
+  await using client = await WireClient.to(running.port);
+  const ids = range(600).map((at) => `${at + 1}-1`);
+  const request = claim('g', 'c'.repeat(10_000), '0', ...ids);
+  const replies = await client.exchange([...STREAM, ['MULTI'], ...request, ['EXEC']]);
+  expect(String(replies.at(-1))).toMatch(/^\*1\r\n\*4\r\n/);
 });

@@ -97,8 +97,7 @@ function* readAfter(
   marks: Marks,
 ): Work<boolean | Work> {
   const found: Found[] = [];
-  const seen = end - first > 1 ? new Set<number>() : undefined;
-  let [bytes, repeatedBytes] = [0, 0];
+  let bytes = 0;
   let opened = 0;
   for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
     if (++opened % STREAMS_TOGETHER === 0) yield;
@@ -114,13 +113,9 @@ function* readAfter(
     const left = Math.min(count, stream.count - before);
     if (left <= 0) continue;
     found.push({ key, first: before, count: left });
-    const averageBytes = (stream.bytes * left) / stream.count;
-    bytes += hasLargeOnes(stream, before, left) ? Infinity : averageBytes;
-    if (seen?.has(ref) === true) repeatedBytes += averageBytes;
-    seen?.add(ref);
+    bytes += hasLargeOnes(stream, before, left) ? Infinity : (stream.bytes * left) / stream.count;
   }
   if (found.length === 0) return false;
-  if (!fitsReply(call, node, repeatedBytes)) return true;
   const isMuch =
     bytes > BYTES_AT_ONCE || found.reduce((sum, { count: taken }) => sum + taken, 0) > STEP_ITEMS;
   // Snapshots for all its readers would count each later removal against each of them.
