@@ -63,7 +63,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A page of \`SCAN\`, \`HSCAN\`, \`SSCAN\` or \`ZSCAN\` ends after about 4 MiB, whatever its \`COUNT\`.
 - A client can track at most 1,024 prefixes.
 - A pattern of \`KEYS\`, \`SCAN\` and similar commands is limited to 2 MiB. Each \`[\` counts as 17 bytes, and so does every byte where case is ignored.
-- A command whose reply would exceed \`max-output\` or \`max-unread\` returns an error and changes nothing. In a transaction that has written, the other commands are executed.
+- A command whose reply would exceed \`max-output\` or \`max-unread\` returns an error and changes nothing. So can a large pop, or a long reply that has not begun, while other clients' replies leave no room within \`max-unread\`. In a transaction that has written, the other commands are executed; if its replies together exceed the limit, its client is disconnected. \`SPOP\` returns fewer members if those that it draws are so much larger than the others that they would exceed the limit.
 - A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
 - An error quotes at most 64 KiB of an argument, unless that is Lua source. \`MONITOR\` truncates arguments at 16 KiB, and a line at 4 MiB. \`SLOWLOG\` truncates a client's name at 1 KiB, and \`INFO errorstats\` an error's code at 256 characters. \`CLIENT LIST ID\` refuses to repeat more than 4 MiB.
 - For quick commands, \`INFO commandstats\` estimates the times from one call in 64. The counts of calls are exact.

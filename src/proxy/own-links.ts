@@ -40,6 +40,8 @@ const UNBLOCKED = '-UNBLOCKED client unblocked via CLIENT UNBLOCK';
 /** The delay before a slot's primary is looked up again. */
 const AGAIN_MS = 20;
 const LATE_AGAIN_MS = 100;
+/** For a request that did not block. Its own reply may be why the node closes the connection. */
+const RESTARTS_MAX = 3;
 
 export interface OwnLinksHost extends NodeLinksHost {
   destinationOf(node: MapNode, session: Session): Destination;
@@ -105,6 +107,8 @@ interface Waiting {
   readonly session: Session;
   readonly slot: number;
   readonly untilUs: number;
+  /** How often that deadline has been renewed. */
+  readonly restarts?: number;
   readonly onTimeout: () => void;
 }
 
@@ -218,12 +222,17 @@ export class OwnLinks implements LinkOwner {
       const link = this.#linkTo(node, session);
       this.#once.set(session, link);
       if (mayBlock) this.#leaveWhenEnded(session, link, isRead);
+      const wasBlocked = (): boolean =>
+        mayBlock && this.#nowUs() - (this.#readAtUs.get(link) ?? Infinity) > BLOCKED_MS * 1000;
       const askAgain = (): void => {
         this.#once.delete(session);
-        // Time spent blocked at the node does not count toward the timeout. Connecting does.
+        // Time spent at the node does not count toward the timeout. Connecting does.
         const wasThere = link.replies > 0 && this.#nowUs() - sinceUs > BLOCKED_MS * 1000;
-        const untilUs = wasThere ? this.#waitLimitUs() : waiting.untilUs;
-        const again = { ...waiting, untilUs };
+        const { restarts = 0 } = waiting;
+        const again =
+          wasThere && (restarts < RESTARTS_MAX || wasBlocked())
+            ? { ...waiting, untilUs: this.#waitLimitUs(), restarts: restarts + 1 }
+            : waiting;
         this.#later(again, () => this.#askOnce(again, long));
       };
       const onLost = (): void => {

@@ -9,6 +9,7 @@ export interface ClientMemoryHost {
   readonly settings: Pick<NodeSettings, 'inputBytesMax' | 'outputBytesMax' | 'unreadBytesMax'>;
   readonly requestSettings: ClientMemoryHost['settings'];
   readonly sessions: ReadonlyMap<number, Session>;
+  readonly longReads: { giveUp(session: Session): boolean };
   readonly clients: {
     endGreedy(session: Session): void;
     endSlow(session: Session): void;
@@ -17,6 +18,8 @@ export interface ClientMemoryHost {
 
 /** Small clients free this much of `max-input` extra, or each chunk of a large request would scan all. */
 const MARGIN = 1 / 128;
+/** Larger holders are disconnected before a client with a reply of this share of `max-unread`. */
+const SMALL_REPLY_SHARE = 1 / 64;
 
 export class ClientMemory {
   /** Bytes of unfinished commands. */
@@ -38,6 +41,15 @@ export class ClientMemory {
   /** The same for a reply that is added to the unread ones now. */
   get replyBytesLeft(): number {
     return Math.min(this.replyBytesMax, this.#node.settings.unreadBytesMax - this.unreadBytes);
+  }
+
+  /** Whether a reply of this size can be added now without costing its client the connection. */
+  hasRoomFor(bytes: number): boolean {
+    const { unreadBytesMax } = this.#node.settings;
+    const fits = (): boolean => this.unreadBytes + bytes <= unreadBytesMax;
+    if (bytes <= unreadBytesMax * SMALL_REPLY_SHARE || fits()) return true;
+    for (const session of this.#node.sessions.values()) session.countUnread();
+    return fits();
   }
 
   get isShortOfOutput(): boolean {
@@ -63,7 +75,7 @@ export class ClientMemory {
     for (const session of this.#node.sessions.values()) session.countUnread();
     if (this.unreadBytes <= unreadBytesMax) return;
     for (const session of this.#greediestFirst((it) => it.unreadBytes)) {
-      this.#node.clients.endSlow(session);
+      if (!this.#node.longReads.giveUp(session)) this.#node.clients.endSlow(session);
       if (this.unreadBytes <= unreadBytesMax) return;
     }
   }

@@ -34,6 +34,10 @@ export function replyTooLong(bytes: number, bytesMax: number, isWhole = true): s
   );
 }
 
+export const NO_ROOM_FOR_REPLY =
+  'ERR the reply and those of other clients exceed the output limit (max-unread): ' +
+  'try again, or request less data at a time';
+
 const REFUSAL = Buffer.from('-GUARD ');
 
 /** The beginning of the error for a lack of working memory. */

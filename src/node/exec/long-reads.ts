@@ -11,6 +11,7 @@ import type { Session } from '../connection/session.ts';
 import type { TenantState } from '../tenants/tenant-state.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
+import { NO_ROOM_FOR_REPLY } from './errors.ts';
 import { failureOf } from './failure.ts';
 import type { Reading } from './reading.ts';
 import { describeRequest, type SlowRequest } from './slow-request.ts';
@@ -96,6 +97,18 @@ export class LongReads {
   drained(session: Session): void {
     const read = this.#bySession.get(session);
     if (read !== undefined && !session.isClogged) this.#schedule(read.lane, read);
+  }
+
+  /** Frees a reply that has not begun, and sends an error instead. Returns whether there was one. */
+  giveUp(session: Session): boolean {
+    const { reading, hasBegunReply } = this.#bySession.get(session) ?? {};
+    if (reading === undefined || hasBegunReply || reading.read.isEffectiveLast) return false;
+    if (reading.bytes <= session.unreadBytes / 2) return false;
+    reading.reply.failure ??= NO_ROOM_FOR_REPLY;
+    reading.stop();
+    reading.reply.clear();
+    session.holdsOutput(0, false);
+    return true;
   }
 
   /** Call when the client has disconnected. */

@@ -12,11 +12,11 @@ import { openToMeasure } from '../../exec/scan-size.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { editExisting, open, removeWhole } from './access.ts';
 import { ofHash } from './hashes.ts';
-import { writeName, writeValue } from './replies.ts';
+import { replaceHeader, writeName, writeValue } from './replies.ts';
 import { ofSet } from './sets.ts';
 import { ofSortedSet } from './sorted-sets.ts';
 import { eachOf, ELEMENT_BYTES, PIECE_BYTES } from './walks.ts';
-import { mayPop } from './reply-sizes.ts';
+import { earlierBytes, fitsPopped, fitsReply, FRAMING_BYTES_MAX, mayPop } from './reply-sizes.ts';
 
 /** To pick one element in three or more, a full walk is faster than seeking each. */
 const WALK_SHARE = 3;
@@ -102,6 +102,8 @@ export interface Picking<Of extends Collection> {
   /** Writes one element as `parts` reply items. */
   readonly write: (out: OutputBuffer, collection: Of) => void;
   readonly parts: number;
+  /** Whether the collection's size says nothing about the reply's. */
+  readonly omitsValues?: boolean;
 }
 
 /** Replies with `count` distinct elements, or if it is negative, with `-count` that may repeat. */
@@ -120,6 +122,9 @@ function replyPicks<Of extends Collection>(
   }
   // Many repeated picks are streamed to the client, so their total size does not matter.
   const isStreamed = count < 0 && !atomic.isRunning && picked > STEP_ITEMS;
+  const expectedBytes = (picked * collection.bytes) / collection.tree.count;
+  const isJudged = count < 0 && !isStreamed && picking.omitsValues !== true;
+  if (isJudged && !fitsReply(call, node, expectedBytes)) return;
   return replyInSteps(call, node, {
     collections: [collection],
     isStreamed,
@@ -194,6 +199,7 @@ function hrandfield(call: Call, node: NodeParts): Rest {
   return replyPicks(call, node, count, {
     collection: hash,
     parts: hasValues && !isNested ? 2 : 1,
+    omitsValues: !hasValues,
     write: (out) => {
       if (isNested) writeArrayHeader(out, 2);
       writeName(out, hash);
@@ -240,34 +246,63 @@ function spop(call: Call, node: NodeParts): Rest {
     else call.null();
     return;
   }
-  // The first members stand for those that are drawn, with a margin.
-  if (!mayPop(call, node, set, count + Math.floor(count / 8), true)) return;
   const popped = Math.min(count, set.count);
   const isAll = popped === set.count;
+  // The first members stand for those that are drawn.
+  if ((isAll || popped > 1) && !mayPop(call, node, set, count, true)) return;
+  if (!isAll && popped > 0) return popDrawn(call, node, set, popped);
   if (call.count === 3) writeSetHeader(call.out, popped, call.version);
-  if (isAll && popped <= removedTogether(set)) {
-    for (set.begin(); set.next();) writeName(call.out, set);
-    removeWhole(call, 1, set, 'spop');
-  } else if (popped > 0) {
-    return popInPlace(call, node, set, popped);
-  } else {
-    set.close();
-  }
+  if (popped === 0) return void set.close();
+  if (popped > removedTogether(set)) return popAll(call, node, set);
+  for (set.begin(); set.next();) writeName(call.out, set);
+  removeWhole(call, 1, set, 'spop');
 }
 
-function popInPlace(call: Call, node: NodeParts, set: FieldTable, count: number): Rest {
+function popAll(call: Call, node: NodeParts, set: FieldTable): Rest {
+  const read = (some: number, done: number): void =>
+    set.walk(done, some, 1, () => writeName(call.out, set));
+  return removeInPlace(call, node, set, {
+    key: 1,
+    count: set.count,
+    event: 'spop',
+    read,
+    remove: read,
+  });
+}
+
+/** It stops before a member with which the reply would be too long: the client would get none. */
+function popDrawn(call: Call, node: NodeParts, set: FieldTable, count: number): Rest {
+  const { out, version } = call;
+  const headerStart = out.length;
+  const replyStart = headerStart - earlierBytes(call, node);
+  let rank = randomBelow(node.runtime.random, set.count);
+  const bytesWithDrawn = (): number => {
+    set.seek(rank);
+    return out.length - replyStart + set.nameLength + FRAMING_BYTES_MAX;
+  };
+  if (!fitsPopped(call, node, bytesWithDrawn())) return void set.close();
+  if (call.count === 3) writeSetHeader(out, count, version);
+  const headerEnd = out.length;
+  const { replyBytesMax } = node.clientMemory;
+  let [popped, isOver] = [0, false];
+  const remove = (some: number): void => {
+    for (const end = popped + some; popped < end; popped++) {
+      if (popped > 0) rank = randomBelow(node.runtime.random, set.count);
+      isOver = bytesWithDrawn() > replyBytesMax && popped > 0;
+      if (isOver)
+        return replaceHeader(out, headerStart, headerEnd, () =>
+          writeSetHeader(out, popped, version),
+        );
+      writeName(out, set);
+      set.cutFound();
+    }
+  };
   return removeInPlace(call, node, set, {
     key: 1,
     count,
     event: 'spop',
-    remove: (some) => {
-      for (let left = some; left > 0; left--) {
-        set.seek(randomBelow(node.runtime.random, set.count));
-        writeName(call.out, set);
-        set.cutFound();
-      }
-    },
-    read: (some, done) => set.walk(done, some, 1, () => writeName(call.out, set)),
+    remove,
+    isOver: () => isOver,
   });
 }
 

@@ -17,6 +17,8 @@ export interface Removal {
   readonly together?: number;
   /** Removes the next `count` elements. Other commands may have used the cursor since the last. */
   readonly remove: (count: number, done: number) => void;
+  /** Whether it has stopped before `count`. */
+  readonly isOver?: () => boolean;
   /** For a removal of all elements: replies with the next `count`, which stay until the end. */
   readonly read?: ((count: number, done: number) => void) | undefined;
 }
@@ -65,7 +67,7 @@ function* removeAll(call: Call, collection: Collection, removal: Removal): Work 
   const { key, count, event, remove } = removal;
   const read = count === collection.count ? removal.read : undefined;
   call.eventsSent = new Set();
-  for (let done = 0, some = 0; done < count; done += some) {
+  for (let done = 0, some = 0; done < count && removal.isOver?.() !== true; done += some) {
     if (done > 0) yield;
     const isThere = editExisting(call, key, collection);
     invariant(isThere, 'a key of a locked namespace was removed');

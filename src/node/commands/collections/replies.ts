@@ -15,3 +15,18 @@ export function writeValue(
 ): void {
   writeBulk(out, octets, valueStart, valueStart + valueLength);
 }
+
+/** Replaces the bytes in `[start, end)` with those that `write` appends. */
+export function replaceHeader(
+  out: OutputBuffer,
+  start: number,
+  end: number,
+  write: () => void,
+): void {
+  const { length } = out;
+  write();
+  const header = out.bytes.slice(length, out.length);
+  out.bytes.copyWithin(start + header.length, end, length);
+  out.bytes.set(header, start);
+  out.length -= end - start;
+}

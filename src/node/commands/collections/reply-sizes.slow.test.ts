@@ -1,5 +1,6 @@
 /** A command is refused for the size of its reply only if that is about the limit or more. */
-import { expect, test } from 'vitest';
+import { connect } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
 import { startCacheNode } from '../../../../test/harness/cache-node.ts';
 import { WireClient } from '../../../../test/harness/wire-client.ts';
 
@@ -54,3 +55,88 @@ test.each(CASES)('%s answers up to the limit, and no further', async (_, fill, r
   // The limit does not count a long reply's header.
   expect(longest).toBeLessThanOrEqual(LIMIT + 16);
 });
+
+const POPS = [
+  ['LPOP', LIST, 'LPOP k 3500', 'LLEN'],
+  ['SPOP', [['SADD', 'k', ...range(COUNT)]], 'SPOP k 3500', 'SCARD'],
+  ['ZPOPMIN', RANKS, 'ZPOPMIN k 1800', 'ZCARD'],
+] as const;
+
+test.each(POPS)('%s counts the earlier replies of its transaction', async (_, fill, pop, size) => {
+  await using running = await startCacheNode({ outputBytesMax: LIMIT });
+  await using client = await WireClient.to(running.port);
+  await client.exchange([...fill, ['SET', 's', 'v'.repeat(LIMIT / 2 + 4000)]]);
+  const exec = async (...requests: string[]): Promise<string> => {
+    const all = ['MULTI', ...requests, 'EXEC'].map((request) => request.split(' '));
+    return String((await client.exchange(all))[all.length - 1]);
+  };
+  expect(await exec('GET s', pop)).toMatch(/\r\n-ERR the reply has/);
+  expect(String(await client.ask(size, 'k'))).toBe(`:${COUNT}\r\n`);
+  expect(await exec(pop, pop)).toMatch(/^\*2\r\n\*3\d00\r\n[^]*\r\n-ERR the reply has/);
+  expect(String(await client.ask(size, 'k'))).toBe(`:${COUNT - Number(pop.split(' ')[2])}\r\n`);
+});
+
+test.each([1, 2, 60])(
+  'SPOP of %i among skewed members returns all that it removes',
+  async (count) => {
+    await using running = await startCacheNode({ unreadBytesMax: LIMIT });
+    await using client = await WireClient.to(running.port);
+    const large = range(10).map((at) => at.padEnd(count === 1 ? 2 * LIMIT : 0.6 * LIMIT, 'v'));
+    const members = [...range(count * 4), ...large];
+    let shortened = 0;
+    for (let round = 0; round < 150; round++) {
+      await client.exchange([
+        ['DEL', 'k'],
+        ['SADD', 'k', ...members],
+      ]);
+      const [reply, left] = (
+        await client.exchange([
+          ['SPOP', 'k', `${count}`],
+          ['SCARD', 'k'],
+        ])
+      ).map(String);
+      const popped = reply.match(/\$/g)?.length ?? 0;
+      expect(reply).toMatch(popped === 0 ? /^-ERR the reply has/ : new RegExp(`^\\*${popped}\r\n`));
+      expect(left).toBe(`:${members.length - popped}\r\n`);
+      shortened += Number(popped < count);
+    }
+    expect(shortened).toBeGreaterThan(0);
+  },
+);
+
+const MIB = 1024 ** 2;
+const push = (key: string, mebibytes: number): string[] => [
+  'RPUSH',
+  key,
+  ...range(mebibytes * 128).map(() => 'v'.repeat(8192)),
+];
+
+test('a pop is refused while unread replies leave no room for it', async () => {
+  await using running = await startCacheNode({ unreadBytesMax: 48 * MIB });
+  await using client = await WireClient.to(running.port);
+  await client.exchange([push('k', 30), ['SET', 's', 'v'.repeat(32 * MIB)]]);
+  const slow = connect({ host: '127.0.0.1', port: running.port }).pause();
+  onTestFinished(() => void slow.destroy());
+  slow.write('GET s\r\n');
+  await expect.poll(() => running.node.clientMemory.unreadBytes).toBeGreaterThan(0);
+  expect(String(await client.ask('LPOP', 'k', '9999'))).toMatch(/^-ERR .* of other clients/);
+  expect(String(await client.ask('LPOP', 'k'))).toMatch(/^\$8192/);
+  slow.destroy();
+  await expect.poll(() => running.node.clientMemory.unreadBytes).toBeLessThan(MIB);
+  expect(String(await client.ask('LPOP', 'k', '9999'))).toMatch(/^\*3839\r\n/);
+});
+
+test.each([7, 12])(
+  'long replies of %i MiB that crowd each other disconnect nobody',
+  async (size) => {
+    await using running = await startCacheNode({ unreadBytesMax: 8 * MIB });
+    await using clients = new AsyncDisposableStack();
+    const readers = await Promise.all(
+      range(8).map(async () => clients.use(await WireClient.to(running.port))),
+    );
+    await readers[0].exchange([['RPUSH', 'k', ...range(size * 10_000).map(() => 'v'.repeat(96))]]);
+    const replies = await Promise.all(readers.map(async (it) => it.ask('LRANGE', 'k', '0', '-1')));
+    for (const reply of replies) expect(String(reply).slice(0, 200)).toMatch(/^\*|output limit/);
+    expect(running.node.stats.disconnectedSlow).toBe(0);
+  },
+);

@@ -9,7 +9,7 @@ import {
   type FieldTable,
 } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
-import { replyTooLong } from '../../exec/errors.ts';
+import { NO_ROOM_FOR_REPLY, replyTooLong } from '../../exec/errors.ts';
 import type { NodeParts } from '../../node-parts.ts';
 
 /** The most RESP overhead per element, including a score. */
@@ -39,7 +39,7 @@ export function bytesOfValues(call: Call, hash: FieldTable, first: number, end: 
   return bytes;
 }
 
-/** The same as `fitsReply`, for up to `count` elements at one end of a collection. */
+/** The same as `fitsPopped`, for up to `count` elements at one end of a collection. */
 function fitsEnd(
   call: Call,
   node: NodeParts,
@@ -48,13 +48,26 @@ function fitsEnd(
   isAtStart: boolean,
 ): boolean {
   const taken = Math.min(count, collection.count);
-  const bytesMax = collection.bytes + taken * FRAMING_BYTES_MAX;
-  if (bytesMax <= node.clientMemory.replyBytesMax) return true;
   // The reply may begin with one of the request's keys.
   const keyBytes = Math.min(KEY_LENGTH_MAX, call.ends[call.count - 1] - call.starts[0]);
-  const headBytes = FRAMING_BYTES_MAX + keyBytes;
-  return fitsReply(call, node, headBytes + bytesAtEnd(collection, taken, isAtStart));
+  const headBytes = earlierBytes(call, node) + FRAMING_BYTES_MAX + keyBytes;
+  const bytesMax = headBytes + collection.bytes + taken * FRAMING_BYTES_MAX;
+  if (bytesMax <= node.clientMemory.replyBytesLeft) return true;
+  return fitsPopped(call, node, headBytes + bytesAtEnd(collection, taken, isAtStart));
 }
+
+/** A client that is disconnected for its reply loses what it has popped, so that must fit beside the unread replies. */
+export function fitsPopped(call: Call, node: NodeParts, bytes: number): boolean {
+  const { atomic, clientMemory } = node;
+  if (!fitsReply(call, node, bytes)) return false;
+  if (atomic.running !== undefined || clientMemory.hasRoomFor(bytes)) return true;
+  call.fail((atomic.exceeded = NO_ROOM_FOR_REPLY));
+  return false;
+}
+
+/** The replies of a transaction's earlier commands, which share the limit. */
+export const earlierBytes = ({ out }: Call, { atomic }: NodeParts): number =>
+  atomic.hasParts && atomic.running === undefined ? out.length : 0;
 
 function bytesAtEnd(collection: Collection, taken: number, isAtStart: boolean): number {
   let bytes = 0;

@@ -7,10 +7,10 @@ import { ERRORS } from '../../exec/errors.ts';
 import { bytesOfArguments, limitOf } from '../../exec/growth.ts';
 import { begun, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
+import { replaceHeader } from '../collections/replies.ts';
 import { claimAll, claimedTogether, type Walk } from './claiming.ts';
 import { ofStream } from './entries.ts';
 import { failNoGroup, openGroup, pendingBytes, rowBytes } from './group-access.ts';
-import { replaceHeader } from './group-delivery.ts';
 import { boundIn, idIn, parseId, writeId } from './ids.ts';
 
 /** `XAUTOCLAIM` examines at most this many times COUNT entries. */

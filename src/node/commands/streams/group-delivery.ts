@@ -10,12 +10,13 @@ import {
   type Pending,
 } from '../../../engine/index.ts';
 import { writeArrayHeader, writeNullArray } from '../../../base/resp/index.ts';
-import { invariant, type OutputBuffer } from '../../../base/runtime/index.ts';
+import { invariant } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { evictFor } from '../../exec/reservations.ts';
 import { STEP_BYTES, STEP_ITEMS, type Work } from '../../exec/work.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { reservedFor } from '../collections/access.ts';
+import { replaceHeader } from '../collections/replies.ts';
 import {
   consumerOf,
   editGroup,
@@ -122,21 +123,6 @@ export const storedRows = ({ isAcknowledged, first, end }: ReadOptions, rows: nu
 export function bytesOfRows(call: Call, options: ReadOptions, rows: number): number {
   const stored = storedRows(options, rows);
   return reservedFor(stored * pendingBytes(call.length(options.consumer)), stored);
-}
-
-/** Replaces the bytes in `[start, end)` with those that `write` appends. */
-export function replaceHeader(
-  out: OutputBuffer,
-  start: number,
-  end: number,
-  write: () => void,
-): void {
-  const { length } = out;
-  write();
-  const header = out.bytes.slice(length, out.length);
-  out.bytes.copyWithin(start + header.length, end, length);
-  out.bytes.set(header, start);
-  out.length -= end - start;
 }
 
 /** Writes at most `count` entries, fewer if they fill a step, and returns how many. */

@@ -7,6 +7,7 @@ import { reserveMemory } from '../../exec/reservations.ts';
 import { andThen, atOnce, begun, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { nextMarked, type Marks } from '../../notifications/index.ts';
+import { replaceHeader } from '../collections/replies.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
 import { failNoGroup, openGroup, reserveRows } from './group-access.ts';
 import {
@@ -14,7 +15,6 @@ import {
   bytesOfRows,
   HISTORY,
   readOne,
-  replaceHeader,
   replyBytesOf,
   storedRows,
   type Wanted,

@@ -28,10 +28,12 @@ import {
 import { replyInSteps } from '../../exec/reading.ts';
 import { idIn, idText, parseId } from './ids.ts';
 import { BLOCK_TIMEOUT, parseRead, type ReadOptions } from './read-options.ts';
-import { writeEntry } from './replies.ts';
+import { ENTRY_FRAMING_BYTES, writeEntry, writtenBytes } from './replies.ts';
 import { fitsReply } from '../collections/reply-sizes.ts';
 
 const STREAMS_TOGETHER = 64;
+/** More entries of a stream that is named again are taken to have its average size. */
+const MEASURED_MAX = 64;
 const NEW_ONES =
   'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> ' +
   '<consumer> option.';
@@ -88,6 +90,12 @@ const hasLargeOnes = (stream: Stream, first: number, count: number): boolean =>
   stream.bytes > BYTES_AT_ONCE &&
   stream.countWithin(first, count, 1, BYTES_AT_ONCE) < count;
 
+function bytesOfEntries(stream: Stream, first: number, count: number): number {
+  let bytes = 0;
+  stream.walk(first, count, 1, () => (bytes += writtenBytes(stream) - ENTRY_FRAMING_BYTES));
+  return bytes;
+}
+
 /** Replies with the entries after these ids. Returns false if there are none, or a woken client's rest. */
 function* readAfter(
   call: Call,
@@ -97,7 +105,8 @@ function* readAfter(
   marks: Marks,
 ): Work<boolean | Work> {
   const found: Found[] = [];
-  let bytes = 0;
+  const seen = end - first > 1 ? new Set<number>() : undefined;
+  let [bytes, repeatedBytes] = [0, 0];
   let opened = 0;
   for (let key = nextMarked(marks, first); key < end; key = nextMarked(marks, key + 1)) {
     if (++opened % STREAMS_TOGETHER === 0) yield;
@@ -113,9 +122,14 @@ function* readAfter(
     const left = Math.min(count, stream.count - before);
     if (left <= 0) continue;
     found.push({ key, first: before, count: left });
-    bytes += hasLargeOnes(stream, before, left) ? Infinity : (stream.bytes * left) / stream.count;
+    const averageBytes = (stream.bytes * left) / stream.count;
+    bytes += hasLargeOnes(stream, before, left) ? Infinity : averageBytes;
+    if (seen?.has(ref) === true)
+      repeatedBytes += left > MEASURED_MAX ? averageBytes : bytesOfEntries(stream, before, left);
+    seen?.add(ref);
   }
   if (found.length === 0) return false;
+  if (!fitsReply(call, node, repeatedBytes)) return true;
   const isMuch =
     bytes > BYTES_AT_ONCE || found.reduce((sum, { count: taken }) => sum + taken, 0) > STEP_ITEMS;
   // Snapshots for all its readers would count each later removal against each of them.

@@ -1,5 +1,6 @@
 /** A proxy's clients, while their requests wait at the node. */
 import { expect, test, vi } from 'vitest';
+import { CLOSED } from '../../../../../test/harness/simulated/client.ts';
 import {
   evalOf,
   FIRST,
@@ -101,4 +102,23 @@ test('INFO passes the requests without keys that wait for a lock', () => {
   for (const other of others) other.ask(['DBSIZE']);
   expect(world.ask(asker, ['INFO', 'server'])).toContain('# Server');
   expect(others.flatMap(({ replies }) => replies)).toEqual([]);
+});
+
+test('a read whose connection the node closes each time is not retried without end', () => {
+  const world = new World();
+  const client = world.connect('slow', 'x1');
+  world.ask(client, evalOf("for i = 1, 600 do redis.call('XADD', KEYS[1], '*', 'f', i) end"));
+  const { longReads, runtime } = world.node();
+  const start = vi.spyOn(longReads, 'start').mockImplementation(({ session }, reading) => {
+    reading.end();
+    session.block({ reason: 'steps' });
+    session.holdMarker();
+    runtime.timers.after(150, () => session.destroy());
+  });
+  client.send(['XREAD', 'STREAMS', FIRST, '0']);
+  world.cluster.run(10_000);
+  const attempts = start.mock.calls.length;
+  world.cluster.run(2000);
+  expect(attempts).toBeGreaterThan(3);
+  expect([start.mock.calls.length, client.replies]).toEqual([attempts, [CLOSED]]);
 });
