@@ -18,8 +18,6 @@ export interface ClientMemoryHost {
 
 /** Small clients free this much of `max-input` extra, or each chunk of a large request would scan all. */
 const MARGIN = 1 / 128;
-/** Larger holders are disconnected before a client with a reply of this share of `max-unread`. */
-const SMALL_REPLY_SHARE = 1 / 64;
 
 export class ClientMemory {
   /** Bytes of unfinished commands. */
@@ -43,13 +41,18 @@ export class ClientMemory {
     return Math.min(this.replyBytesMax, this.#node.settings.unreadBytesMax - this.unreadBytes);
   }
 
-  /** Whether a reply of this size can be added now without costing its client the connection. */
-  hasRoomFor(bytes: number): boolean {
+  /** Whether `checkUnread` would leave the client connected after a further reply of this size. */
+  hasRoomFor(client: Session, bytes: number): boolean {
     const { unreadBytesMax } = this.#node.settings;
-    const fits = (): boolean => this.unreadBytes + bytes <= unreadBytesMax;
-    if (bytes <= unreadBytesMax * SMALL_REPLY_SHARE || fits()) return true;
+    if (this.unreadBytes + bytes <= unreadBytesMax) return true;
     for (const session of this.#node.sessions.values()) session.countUnread();
-    return fits();
+    let excessBytes = this.unreadBytes + bytes - unreadBytesMax;
+    const bytesOf = (it: Session): number => it.unreadBytes + (it === client ? bytes : 0);
+    for (const session of this.#greediestFirst(bytesOf)) {
+      if (excessBytes <= 0 || session === client) break;
+      excessBytes -= session.unreadBytes;
+    }
+    return excessBytes <= 0;
   }
 
   get isShortOfOutput(): boolean {

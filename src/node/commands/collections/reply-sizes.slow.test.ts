@@ -111,19 +111,17 @@ const push = (key: string, mebibytes: number): string[] => [
   ...range(mebibytes * 128).map(() => 'v'.repeat(8192)),
 ];
 
-test('a pop is refused while unread replies leave no room for it', async () => {
+test('a pop is refused if unread replies leave no room, unless a larger one has to go', async () => {
   await using running = await startCacheNode({ unreadBytesMax: 48 * MIB });
   await using client = await WireClient.to(running.port);
-  await client.exchange([push('k', 30), ['SET', 's', 'v'.repeat(32 * MIB)]]);
+  await client.exchange([push('k', 40), ['SET', 's', 'v'.repeat(32 * MIB)]]);
   const slow = connect({ host: '127.0.0.1', port: running.port }).pause();
   onTestFinished(() => void slow.destroy());
   slow.write('GET s\r\n');
   await expect.poll(() => running.node.clientMemory.unreadBytes).toBeGreaterThan(0);
   expect(String(await client.ask('LPOP', 'k', '9999'))).toMatch(/^-ERR .* of other clients/);
   expect(String(await client.ask('LPOP', 'k'))).toMatch(/^\$8192/);
-  slow.destroy();
-  await expect.poll(() => running.node.clientMemory.unreadBytes).toBeLessThan(MIB);
-  expect(String(await client.ask('LPOP', 'k', '9999'))).toMatch(/^\*3839\r\n/);
+  expect(String(await client.ask('LPOP', 'k', '2700'))).toMatch(/^\*2700\r\n/);
 });
 
 test.each([7, 12])(

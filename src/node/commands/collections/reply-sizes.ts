@@ -60,7 +60,7 @@ function fitsEnd(
 export function fitsPopped(call: Call, node: NodeParts, bytes: number): boolean {
   const { atomic, clientMemory } = node;
   if (!fitsReply(call, node, bytes)) return false;
-  if (atomic.running !== undefined || clientMemory.hasRoomFor(bytes)) return true;
+  if (atomic.running !== undefined || clientMemory.hasRoomFor(call.session, bytes)) return true;
   call.fail((atomic.exceeded = NO_ROOM_FOR_REPLY));
   return false;
 }
