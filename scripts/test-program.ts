@@ -1,10 +1,20 @@
 /**
  * The one build that tests and benchmarks start: the program as it is in a package. It is rebuilt
- * when a source has changed.
+ * when a source has changed, or the commit that its version names.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, globSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
+import { BUILD_FILE, buildOf } from '../src/cli/build.ts';
 import { buildProgram } from './program.ts';
 
 const root = join(import.meta.dirname, '..');
@@ -13,7 +23,10 @@ export const installed = join(root, '.cache', 'installed');
 const stamp = join(installed, 'built');
 
 function isStale(): boolean {
-  const builtAtMs = statSync(stamp, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const builtAtMs = statSync(stamp, { throwIfNoEntry: false })?.mtimeMs;
+  if (builtAtMs === undefined) return true;
+  if (readFileSync(join(installed, 'program', BUILD_FILE), 'utf8').trim() !== buildOf(root))
+    return true;
   const made = [
     'bin/*.js',
     'src/**/*.{ts,tsx,css,html,svg}',
