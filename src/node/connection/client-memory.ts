@@ -18,6 +18,8 @@ export interface ClientMemoryHost {
 
 /** Small clients free this much of `max-input` extra, or each chunk of a large request would scan all. */
 const MARGIN = 1 / 128;
+/** A pop up to this size is like any other reply. */
+const SMALL_POP_BYTES = 128 * 1024;
 
 export class ClientMemory {
   /** Bytes of unfinished commands. */
@@ -25,6 +27,7 @@ export class ClientMemory {
   /** An upper bound on unread reply bytes: the network only reports when all are drained. */
   unreadBytes = 0;
   readonly #node: ClientMemoryHost;
+  readonly #pops = new WeakMap<Session, { readonly bytes: number; readonly request: number }>();
 
   constructor(node: ClientMemoryHost) {
     this.#node = node;
@@ -41,18 +44,36 @@ export class ClientMemory {
     return Math.min(this.replyBytesMax, this.#node.settings.unreadBytesMax - this.unreadBytes);
   }
 
-  /** Whether `checkUnread` would leave the client connected after a further reply of this size. */
-  hasRoomFor(client: Session, bytes: number): boolean {
+  /**
+   * Whether the reply to a request that pops can have this size, without `checkUnread` disconnecting its
+   * client, or another that is reading what it has popped.
+   */
+  admitsPop(client: Session, bytes: number): boolean {
     const { unreadBytesMax } = this.#node.settings;
-    if (this.unreadBytes + bytes <= unreadBytesMax) return true;
+    const addedBytes = Math.max(0, bytes - client.heldBytes);
+    if (this.unreadBytes + addedBytes <= unreadBytesMax) return true;
     for (const session of this.#node.sessions.values()) session.countUnread();
-    let excessBytes = this.unreadBytes + bytes - unreadBytesMax;
-    const bytesOf = (it: Session): number => it.unreadBytes + (it === client ? bytes : 0);
+    let excessBytes = this.unreadBytes + addedBytes - unreadBytesMax;
+    const bytesOf = (it: Session): number => it.unreadBytes + (it === client ? addedBytes : 0);
     for (const session of this.#greediestFirst(bytesOf)) {
-      if (excessBytes <= 0 || session === client) break;
+      const isReading = this.poppedBytes(session) > 0 && !session.stuckOutput.isStuck;
+      if (excessBytes <= 0 || session === client || (isReading && addedBytes > SMALL_POP_BYTES))
+        break;
       excessBytes -= session.unreadBytes;
     }
     return excessBytes <= 0;
+  }
+
+  /** Call with the expected size of the reply to a request that pops. */
+  notePop(client: Session, bytes: number): void {
+    if (bytes > SMALL_POP_BYTES)
+      this.#pops.set(client, { bytes, request: client.pipeline.commandCount });
+  }
+
+  /** That size, if it is large and for the client's latest request; otherwise 0. */
+  poppedBytes(client: Session): number {
+    const pop = this.#pops.get(client);
+    return pop?.request === client.pipeline.commandCount ? pop.bytes : 0;
   }
 
   get isShortOfOutput(): boolean {

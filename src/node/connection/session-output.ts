@@ -499,6 +499,10 @@ export abstract class SessionOutput extends SessionTraffic {
     else this.#node.clientMemory.checkUnread();
   }
 
+  get heldBytes(): number {
+    return this.#heldBytes;
+  }
+
   /** Counts what a command in steps holds for its reply as unread output. */
   holdsOutput(bytes: number, isChecked = true): void {
     this.#heldBytes = bytes;

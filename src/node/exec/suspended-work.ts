@@ -78,6 +78,7 @@ export class SuspendedWork {
     atomic.settings = { ...node.settings };
     node.context = atomic.another();
     session.block({ reason: 'steps' });
+    this.#holdOutput(sentStart, false);
     // Invalidations of what it has read must follow the reply.
     session.beginReply();
     // The connection's buffer is reused. A single command has its own copy already.
@@ -137,9 +138,15 @@ export class SuspendedWork {
       restoreQuotas();
       leaveClient();
       this.tookUs += node.runtime.clock.monotonicUs() - startUs;
-      session.holdsOutput(this.#out.length - replyStart);
+      this.#holdOutput(replyStart, true);
       if (isDone) return this.addedKeys.clear();
     }
+  }
+
+  /** A pop counts in full from its start, so that no other is admitted to the same room. */
+  #holdOutput(replyStart: number, isChecked: boolean): void {
+    const poppedBytes = this.#node.clientMemory.poppedBytes(this.session);
+    this.session.holdsOutput(Math.max(this.#out.length - replyStart, poppedBytes), isChecked);
   }
 
   /** @param bytesBefore the size of its namespace before the slice */

@@ -2,6 +2,7 @@
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { startCacheNode } from '../../../../test/harness/cache-node.ts';
+import { TenantWorld } from '../../../../test/harness/simulated/tenants.ts';
 import { WireClient } from '../../../../test/harness/wire-client.ts';
 
 const LIMIT = 64 * 1024;
@@ -138,3 +139,39 @@ test.each([7, 12])(
     expect(running.node.stats.disconnectedSlow).toBe(0);
   },
 );
+
+test('a transaction may pop after a reply of most of the limit', async () => {
+  await using running = await startCacheNode({ unreadBytesMax: 8 * MIB });
+  await using client = await WireClient.to(running.port);
+  await client.exchange([
+    ['RPUSH', 'k', ...range(60_000).map(() => 'v'.repeat(96))],
+    ...RANKS.map((it) => it.with(1, 'z')),
+  ]);
+  const requests = ['MULTI', 'INCR n', 'LRANGE k 0 -1', 'LPOP k 9000', 'ZPOPMIN z', 'EXEC'];
+  const replies = await client.exchange(requests.map((request) => request.split(' ')));
+  expect(String(replies[5]).slice(-20)).toMatch(/\r\n-100\r\n$/);
+  expect(String(await client.ask('LLEN', 'k'))).toBe(':51000\r\n');
+});
+
+test.each([
+  [40_000, 40_000],
+  [52_000, 28_000],
+  [28_000, 52_000],
+])('pops of %i and %i elements by two tenants lose none', (...counts) => {
+  const world = new TenantWorld({ tickUs: 500 });
+  world.cacheNode.settings.unreadBytesMax = 2 * MIB;
+  const clients = [world.client('shop'), world.client()];
+  const askBoth = (requestOf: (count: number) => string[]): void => {
+    for (const [at, client] of clients.entries()) {
+      client.replies.length = 0;
+      client.send(requestOf(counts[at]));
+    }
+    world.until(() => clients.every(({ replies }) => replies.length > 0));
+  };
+  askBoth((count) => ['RPUSH', 'k', ...range(count).map(() => 'v'.repeat(26))]);
+  askBoth((count) => ['LPOP', 'k', `${count}`]);
+  const outcomes = clients.map(({ replies: [reply] }, at) =>
+    reply.length === 27 * counts[at] - 1 ? 'popped' : reply.slice(0, 20),
+  );
+  expect(outcomes.toSorted().join()).toMatch(/^(ERR the reply and th|popped),popped$/);
+});

@@ -52,17 +52,24 @@ function fitsEnd(
   const keyBytes = Math.min(KEY_LENGTH_MAX, call.ends[call.count - 1] - call.starts[0]);
   const headBytes = earlierBytes(call, node) + FRAMING_BYTES_MAX + keyBytes;
   const bytesMax = headBytes + collection.bytes + taken * FRAMING_BYTES_MAX;
-  if (bytesMax <= node.clientMemory.replyBytesLeft) return true;
-  return fitsPopped(call, node, headBytes + bytesAtEnd(collection, taken, isAtStart));
+  if (bytesMax > node.clientMemory.replyBytesLeft)
+    return fitsPopped(call, node, headBytes + bytesAtEnd(collection, taken, isAtStart));
+  if (taken > 1 && node.atomic.running === undefined) {
+    const averageBytes = collection.bytes / collection.count + FRAMING_BYTES_MIN;
+    node.clientMemory.notePop(call.session, headBytes + Math.ceil(taken * averageBytes));
+  }
+  return true;
 }
 
 /** A client that is disconnected for its reply loses what it has popped, so that must fit beside the unread replies. */
 export function fitsPopped(call: Call, node: NodeParts, bytes: number): boolean {
   const { atomic, clientMemory } = node;
   if (!fitsReply(call, node, bytes)) return false;
-  if (atomic.running !== undefined || clientMemory.hasRoomFor(call.session, bytes)) return true;
-  call.fail((atomic.exceeded = NO_ROOM_FOR_REPLY));
-  return false;
+  if (atomic.running !== undefined) return true;
+  const isAdmitted = clientMemory.admitsPop(call.session, bytes);
+  if (isAdmitted) clientMemory.notePop(call.session, bytes);
+  else call.fail((atomic.exceeded = NO_ROOM_FOR_REPLY));
+  return isAdmitted;
 }
 
 /** The replies of a transaction's earlier commands, which share the limit. */
