@@ -110,6 +110,10 @@ export function writeBulkHeader(out: OutputBuffer, length: number): void {
   writeHeader(out, type.BULK_STRING, length);
 }
 
+/** The size of a bulk string of this length, with its framing. */
+export const bulkBytes = (length: number): number =>
+  '$\r\n\r\n'.length + digitCount(length) + length;
+
 /** A safe integer, as a string. */
 export function writeBulkInteger(out: OutputBuffer, value: number): void {
   out.reserve(2 * HEADER_BYTES_MAX);

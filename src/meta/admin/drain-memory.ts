@@ -3,11 +3,16 @@ import { plural, roleOf, type NodeRecord, type Shard } from '../../model/index.t
 import type { Fleet } from '../fleet/index.ts';
 import { roughSize } from './format.ts';
 
-/** As in the controller, a node takes a copy if it can make room for all of it. */
+/**
+ * As in the controller, a node takes a copy if it can make room for all of it.
+ *
+ * @param drainedBytes what the drained node uses, which bounds a shard whose size is not reported
+ */
 export function memoryWarnings(
   fleet: Fleet,
   shards: readonly Shard[],
   others: readonly NodeRecord[],
+  drainedBytes: number,
 ): string[] {
   const targets = others.map(({ id, memoryBytes }) => {
     const { usedBytes = 0, evictableBytes = 0 } = fleet.members.get(id)?.heartbeat ?? {};
@@ -16,7 +21,7 @@ export function memoryWarnings(
   let [staying, stayingBytes, evictedBytes] = [0, 0, 0];
   for (const shard of shards) {
     const { id, primary } = shard;
-    const bytes = (primary === null ? undefined : fleet.copyOf(primary, id)?.bytes) ?? 0;
+    const bytes = (primary === null ? undefined : fleet.copyOf(primary, id)?.bytes) ?? drainedBytes;
     const target = targets
       .filter((it) => roleOf(shard, it.id) === undefined)
       .filter((it) => it.freeBytes + it.evictableBytes >= bytes)

@@ -148,6 +148,16 @@ describe('draining a node', () => {
     },
   );
 
+  test('does not take a shard without a report for an empty one', () => {
+    const { world, stubs } = worldOf({ a: {}, b: {}, c: {} });
+    world.placeShards([{ primary: a, replicas: [c] }]);
+    for (const stub of stubs) stub.memory = { usedBytes: 900_000 };
+    world.run(2000);
+    expect(world.call('node.plan-drain', { node: 'a' }).warnings).toEqual([
+      expect.stringContaining('no other node has memory for 1 shard'),
+    ]);
+  });
+
   test('follows its plan, and planning changes nothing', () => {
     const { world } = worldOf({ a: {}, b: {}, c: {} });
     world.placeShards([

@@ -316,5 +316,5 @@ export function warnOfNowhereToGo(
     return;
   }
   const movable = shards.filter((shard) => !stuck.includes(shard));
-  warnings.push(...memoryWarnings(fleet, movable, others));
+  warnings.push(...memoryWarnings(fleet, movable, others, reported(node.id) ?? 0));
 }

@@ -64,9 +64,9 @@ export class ClientMemory {
     return excessBytes <= 0;
   }
 
-  /** Call with the expected size of the reply to a request that pops. */
+  /** Call with the expected size of the reply to a request that pops. The largest counts. */
   notePop(client: Session, bytes: number): void {
-    if (bytes > SMALL_POP_BYTES)
+    if (bytes > SMALL_POP_BYTES && bytes > this.poppedBytes(client))
       this.#pops.set(client, { bytes, request: client.pipeline.commandCount });
   }
 

@@ -250,28 +250,15 @@ function spop(call: Call, node: NodeParts): Rest {
   const isAll = popped === set.count;
   // The first members stand for those that are drawn.
   if ((isAll || popped > 1) && !mayPop(call, node, set, count, true)) return;
-  if (!isAll && popped > 0) return popDrawn(call, node, set, popped);
+  if (popped > (isAll ? removedTogether(set) : 0)) return popInPlace(call, node, set, popped);
   if (call.count === 3) writeSetHeader(call.out, popped, call.version);
   if (popped === 0) return void set.close();
-  if (popped > removedTogether(set)) return popAll(call, node, set);
   for (set.begin(); set.next();) writeName(call.out, set);
   removeWhole(call, 1, set, 'spop');
 }
 
-function popAll(call: Call, node: NodeParts, set: FieldTable): Rest {
-  const read = (some: number, done: number): void =>
-    set.walk(done, some, 1, () => writeName(call.out, set));
-  return removeInPlace(call, node, set, {
-    key: 1,
-    count: set.count,
-    event: 'spop',
-    read,
-    remove: read,
-  });
-}
-
 /** It stops before a member with which the reply would be too long: the client would get none. */
-function popDrawn(call: Call, node: NodeParts, set: FieldTable, count: number): Rest {
+function popInPlace(call: Call, node: NodeParts, set: FieldTable, count: number): Rest {
   const { out, version } = call;
   const headerStart = out.length;
   const replyStart = headerStart - earlierBytes(call, node);
@@ -303,6 +290,7 @@ function popDrawn(call: Call, node: NodeParts, set: FieldTable, count: number): 
     event: 'spop',
     remove,
     isOver: () => isOver,
+    read: (some, done) => set.walk(done, some, 1, () => writeName(out, set)),
   });
 }
 

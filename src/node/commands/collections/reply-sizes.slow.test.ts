@@ -2,6 +2,7 @@
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { startCacheNode } from '../../../../test/harness/cache-node.ts';
+import { NodeWorld } from '../../../../test/harness/simulated/node.ts';
 import { TenantWorld } from '../../../../test/harness/simulated/tenants.ts';
 import { WireClient } from '../../../../test/harness/wire-client.ts';
 
@@ -77,33 +78,30 @@ test.each(POPS)('%s counts the earlier replies of its transaction', async (_, fi
   expect(String(await client.ask(size, 'k'))).toBe(`:${COUNT - Number(pop.split(' ')[2])}\r\n`);
 });
 
-test.each([1, 2, 60])(
-  'SPOP of %i among skewed members returns all that it removes',
-  async (count) => {
-    await using running = await startCacheNode({ unreadBytesMax: LIMIT });
-    await using client = await WireClient.to(running.port);
-    const large = range(10).map((at) => at.padEnd(count === 1 ? 2 * LIMIT : 0.6 * LIMIT, 'v'));
-    const members = [...range(count * 4), ...large];
-    let shortened = 0;
-    for (let round = 0; round < 150; round++) {
-      await client.exchange([
-        ['DEL', 'k'],
-        ['SADD', 'k', ...members],
-      ]);
-      const [reply, left] = (
-        await client.exchange([
-          ['SPOP', 'k', `${count}`],
-          ['SCARD', 'k'],
-        ])
-      ).map(String);
-      const popped = reply.match(/\$/g)?.length ?? 0;
-      expect(reply).toMatch(popped === 0 ? /^-ERR the reply has/ : new RegExp(`^\\*${popped}\r\n`));
-      expect(left).toBe(`:${members.length - popped}\r\n`);
-      shortened += Number(popped < count);
-    }
-    expect(shortened).toBeGreaterThan(0);
-  },
-);
+test.each([1, 2, 60])('SPOP of %i among skewed members returns all that it removes', (count) => {
+  const world = new NodeWorld();
+  world.cacheNode.settings.unreadBytesMax = LIMIT;
+  const client = world.mainClient;
+  const ask = (...requests: string[][]): string[] => {
+    client.replies.length = 0;
+    client.send(...requests);
+    world.until(() => client.replies.length === requests.length);
+    return client.replies;
+  };
+  const outcomes = new Set<string>();
+  for (let round = 0; round < 60; round++) {
+    // Other names and places in each round, since the first members decide whether it is refused.
+    const length = count === 1 ? 2 * LIMIT : 0.6 * LIMIT;
+    const large = range(10).map((at) => `${round}.${at}`.padEnd(length, 'v'));
+    const members = range(count * 4).toSpliced(round % 3, 0, ...large);
+    ask(['DEL', 'k'], ['SADD', 'k', ...members]);
+    const [reply, left] = ask(['SPOP', 'k', `${count}`], ['SCARD', 'k']);
+    const popped = reply.startsWith('ERR the reply has') ? 0 : reply.split(',').length;
+    expect(left).toBe(`${members.length - popped}`);
+    outcomes.add(popped === 0 ? 'refused' : popped < count ? 'fewer' : 'all');
+  }
+  expect(outcomes).toEqual(new Set(count === 1 ? ['refused', 'all'] : ['refused', 'fewer', 'all']));
+});
 
 const MIB = 1024 ** 2;
 const push = (key: string, mebibytes: number): string[] => [
@@ -112,7 +110,7 @@ const push = (key: string, mebibytes: number): string[] => [
   ...range(mebibytes * 128).map(() => 'v'.repeat(8192)),
 ];
 
-test('a pop is refused if unread replies leave no room, unless a larger one has to go', async () => {
+test('beside an unread reply, only a pop that would be the largest is refused', async () => {
   await using running = await startCacheNode({ unreadBytesMax: 48 * MIB });
   await using client = await WireClient.to(running.port);
   await client.exchange([push('k', 40), ['SET', 's', 'v'.repeat(32 * MIB)]]);
@@ -137,6 +135,8 @@ test.each([7, 12])(
     const replies = await Promise.all(readers.map(async (it) => it.ask('LRANGE', 'k', '0', '-1')));
     for (const reply of replies) expect(String(reply).slice(0, 200)).toMatch(/^\*|output limit/);
     expect(running.node.stats.disconnectedSlow).toBe(0);
+    const alone = await readers[0].ask('LRANGE', 'k', '0', '-1');
+    expect(String(alone).slice(0, 20)).toMatch(size < 8 ? /^\*70000\r\n/ : /^-ERR the reply has/);
   },
 );
 

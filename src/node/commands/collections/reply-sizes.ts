@@ -8,6 +8,7 @@ import {
   type Collection,
   type FieldTable,
 } from '../../../engine/index.ts';
+import { bulkBytes } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { NO_ROOM_FOR_REPLY, replyTooLong } from '../../exec/errors.ts';
 import type { NodeParts } from '../../node-parts.ts';
@@ -54,7 +55,7 @@ function fitsEnd(
   const bytesMax = headBytes + collection.bytes + taken * FRAMING_BYTES_MAX;
   if (bytesMax > node.clientMemory.replyBytesLeft)
     return fitsPopped(call, node, headBytes + bytesAtEnd(collection, taken, isAtStart));
-  if (taken > 1 && node.atomic.running === undefined) {
+  if (node.atomic.running === undefined) {
     const averageBytes = collection.bytes / collection.count + FRAMING_BYTES_MIN;
     node.clientMemory.notePop(call.session, headBytes + Math.ceil(taken * averageBytes));
   }
@@ -87,15 +88,9 @@ function bytesAtEnd(collection: Collection, taken: number, isAtStart: boolean): 
   return bytes;
 }
 
-/** The length of a number's text; the longest possible, unless it is a small integer. */
-function lengthOf(value: number): number {
-  if (!Number.isSafeInteger(value) || Object.is(value, -0)) return SCORE_LENGTH_MAX;
-  let length = value < 0 ? 2 : 1;
-  for (let rest = Math.abs(value); rest >= 10; rest /= 10) length++;
-  return length;
-}
-
-const bulkBytes = (length: number): number => FRAMING_BYTES_MIN - 1 + lengthOf(length) + length;
+/** The length of a score's text; the longest possible, unless it is a small integer. */
+const lengthOf = (score: number): number =>
+  Number.isSafeInteger(score) && !Object.is(score, -0) ? `${score}`.length : SCORE_LENGTH_MAX;
 
 /** The same for a collection that is being edited, which is closed after an error reply. */
 export function mayPop(

@@ -1,6 +1,6 @@
 /** Writes stream entries to replies: an id, and an array of fields and values. */
 import { newId, type Stream } from '../../../engine/index.ts';
-import { writeArrayHeader, writeBulk } from '../../../base/resp/index.ts';
+import { bulkBytes, writeArrayHeader, writeBulk } from '../../../base/resp/index.ts';
 import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import { writeId } from './ids.ts';
 
@@ -22,8 +22,6 @@ export function writeEntry(out: OutputBuffer, stream: Stream): void {
 
 /** The most that an entry's id and array headers take. */
 export const ENTRY_FRAMING_BYTES = 64;
-
-const bulkBytes = (length: number): number => `$${length}\r\n\r\n`.length + length;
 
 /** The most that `writeEntry` writes for the current entry. */
 export function writtenBytes(stream: Stream): number {
