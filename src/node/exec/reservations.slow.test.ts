@@ -83,19 +83,14 @@ test.each([
     return redis.call('EXISTS', '${key}')`;
   const values = [['SET', 'a', VALUE], ['SET', 'a', VALUE.repeat(1500)], rpush('a', 1500)];
   for (const value of values) {
-    let replies: string[] = [];
-    // The key is the next victim of a full node, which may evict it before the script arrives.
-    for (let left = 3; left > 0 && replies[0] !== ':1\r\n'; left--) {
-      await client.exchange([['FLUSHALL']]);
-      await client.exchange(times(16_000, (at) => ['SET', `${at}`, VALUE, 'EX', '9999']));
-      await client.exchange([value, ['EXPIRE', 'a', '100']]);
-      const requests = [
-        ['EXISTS', 'a'],
-        ['EVAL', text, '0', VALUE],
-      ];
-      replies = (await client.exchange(requests)).map(String);
-    }
-    expect(replies).toEqual([':1\r\n', ':1\r\n']);
+    await client.ask('FLUSHALL');
+    await client.exchange(times(16_000, (at) => ['SET', `${at}`, VALUE, 'EX', '9999']));
+    // Tables that have grown can leave a full node over its limit. Housekeeping would then evict the key.
+    const removal = ['DEL', ...times(500, (at) => `${15_999 - at}`)];
+    await client.exchange([value, removal, ['EXPIRE', 'a', '100']]);
+    const evictedBefore = running.node.defaultDomain.evicted;
+    expect(String(await client.ask('EVAL', text, '0', VALUE))).toBe(':1\r\n');
+    expect(running.node.defaultDomain.evicted).toBeGreaterThan(evictedBefore);
   }
 });
 
