@@ -318,7 +318,9 @@ export class Collections {
     const collection = this.of(this.typeOf(ref));
     collection.open(ref);
     // A sorted set's scan order has poor locality, so its pieces are smaller.
-    const pieceBytes = collection.type === TYPE.sortedSet ? bytesMax / 8 : bytesMax;
+    const wantedBytes = collection.type === TYPE.sortedSet ? bytesMax / 8 : bytesMax;
+    // Each piece is sent with the key, which must not outweigh it.
+    const pieceBytes = Math.max(wantedBytes, 2 * this.store.arena.keyLength(ref));
     let next = cursor;
     do next = collection.describeSome(next, journal);
     while (next !== 0 && journal.out.length < pieceBytes);

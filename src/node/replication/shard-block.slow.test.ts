@@ -131,6 +131,27 @@ test.each(Object.entries(LOOPS))('a block does not grow with repeated changes: %
   expect(begin().transact(0, requests)).toBeLessThan(20 * VALUE.length);
 });
 
+test.each<[string, (item: string) => Request]>([
+  ['HSET', (item) => [item, '1']],
+  ['SADD', (item) => [item]],
+  ['ZADD', (item) => ['1', item]],
+  ['RPUSH', (item) => [item]],
+  ['XADD', (item) => [item, '1']],
+])('a long key does not multiply the size of a collection that %s has deferred', (name, itemOf) => {
+  const { ask, transact } = begin();
+  const bytesWith = (key: string): number => {
+    const write = (at: number): Request => [
+      ...(name === 'XADD' ? [name, key, '*'] : [name, key]),
+      ...Array.from({ length: 150 }, (_, index) => itemOf(`${at}:${index}`.padEnd(100))).flat(),
+    ];
+    ask([['FLUSHALL'], ...Array.from({ length: 8 }, (_, at) => write(at))]);
+    return transact(200_000, [write(8)]);
+  };
+  const [longKey, shortBytes] = [KEY.padEnd(60_000), bytesWith(KEY)];
+  expect(shortBytes).toBeGreaterThan(8 * 150 * 100);
+  expect(bytesWith(longKey)).toBeLessThan(1.5 * shortBytes + 3 * longKey.length);
+});
+
 test('a small change of a large collection is not replicated as the whole collection', () => {
   const { ask, transact } = begin();
   ask([['SADD', KEY, ...Array.from({ length: 1000 }, (_, at) => `${at}${VALUE}`)]]);
