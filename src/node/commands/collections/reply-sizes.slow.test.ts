@@ -175,3 +175,16 @@ test.each([
   );
   expect(outcomes.toSorted().join()).toMatch(/^(ERR the reply and th|popped),popped$/);
 });
+
+test('a client that has yet to read one large element is not disconnected for another pop', () => {
+  const world = new TenantWorld();
+  world.cacheNode.settings.unreadBytesMax = 2 * MIB;
+  const [reader, other] = [world.client('shop'), world.client()];
+  expect(reader.asker(500)('RPUSH', 'k', 'v'.repeat(1_800_000))).toBe(':1\r\n');
+  expect(other.asker(500)('RPUSH', 'k', 'v'.repeat(MIB))).toBe(':1\r\n');
+  reader.use((connection) => connection.pause());
+  reader.send(['LPOP', 'k']);
+  world.run(20);
+  expect(other.ask(['LPOP', 'k']).slice(0, 21)).toBe('-ERR the reply and th');
+  expect(world.cacheNode.stats.disconnectedSlow).toBe(0);
+});
