@@ -28,7 +28,6 @@ import type { HousekeepingState } from './housekeeping.ts';
 import { checkLimit, MemoryBudget, segmentBytesFor, spaceFor } from './memory-budget.ts';
 import { reportMemory, type MemoryReport } from './memory-report.ts';
 import type { PolicyName } from './policy/index.ts';
-import { randomRecord } from './random-record.ts';
 import type { ReadyMemory } from './ready-memory.ts';
 import { KEY_LENGTH_MAX } from './record-sizes.ts';
 import { RecordKeeper } from './record-keeper.ts';
@@ -374,9 +373,10 @@ export class Engine {
     });
   }
 
-  /** A random live record, or 0 where there is none. */
-  randomRecord(domain: Domain): number {
-    return randomRecord(domain, this.#random, (ref) => this.#isLive(domain, ref));
+  /** A record of a random bucket; 0 if that is empty or the record has expired. Nearly all draws may miss. */
+  drawRecord(domain: Domain): number {
+    const ref = domain.index.sample(this.#random.uint32());
+    return ref !== 0 && this.#isLive(domain, ref) ? ref : 0;
   }
 
   /**

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { EFFORT } from '../../test/harness/effort.ts';
 import { DomainAccount } from './domain-account.ts';
 import { Engine } from './engine.ts';
-import { sequence, store } from './test-support.ts';
+import { randomRecord, sequence, store } from './test-support.ts';
 
 const MIB = 1024 ** 2;
 const MEMORY_BYTES = 8 * MIB;
@@ -42,7 +42,7 @@ test('it pays for no flood, and the memory bound holds', () => {
           const domain = others[tenant];
           const value = Buffer.alloc(valueBytes);
           for (let left = removals; left > 0 && domain.items > 0; left--)
-            engine.remove(domain, engine.randomRecord(domain));
+            engine.remove(domain, randomRecord(engine, domain));
           for (let left = totalBytes; left > 0; left -= valueBytes) {
             // As for a transaction. With all of the headroom in use, the bound would come first.
             claim.mayUseHeadroom = usesHeadroom && engine.allocator.canFinish(domain, valueBytes);
@@ -149,7 +149,7 @@ test('the node returns to its limit once the borrower has freed as much', () => 
   allocator.claim.mayUseHeadroom = true;
   for (let at = 0; at < 250; at++) store(engine, strict, `${count++}`, value);
   allocator.claim.end();
-  for (let at = 0; at < 250; at++) engine.remove(strict, engine.randomRecord(strict));
+  for (let at = 0; at < 250; at++) engine.remove(strict, randomRecord(engine, strict));
   for (let at = 0; at < 1000; at++) {
     store(engine, limited, `new${at}`, value);
     allocator.repay(limited);
@@ -185,7 +185,7 @@ function filledNode() {
 test('filling it again opens no second headroom', () => {
   const { engine, limited, strict, grow, borrow } = filledNode();
   borrow(1700);
-  for (let left = 2500; left > 0; left--) engine.remove(limited, engine.randomRecord(limited));
+  for (let left = 2500; left > 0; left--) engine.remove(limited, randomRecord(engine, limited));
   engine.allocator.isFull(strict);
   grow(2500);
   borrow(3000);

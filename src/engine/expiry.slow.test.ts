@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { EFFORT } from '../../test/harness/effort.ts';
 import { DeadlineIndex } from './deadline-index.ts';
 import { Engine, POLICY_NAMES, TURN_BYTES, type Domain, type PolicyName } from './index.ts';
-import { sequence } from './test-support.ts';
+import { randomRecord, sequence } from './test-support.ts';
 
 const MIB = 1024 * 1024;
 
@@ -113,7 +113,7 @@ describe('while expiry is paused', () => {
     const find = (name: string) => engine.read(domains[0], Buffer.from(name), 0, name.length);
     expect(find('key:7')).toBe(0);
     expect(find('key:70')).not.toBe(0);
-    expect(engine.arena.isExpired(engine.randomRecord(domains[0]), engine.nowMs)).toBe(false);
+    expect(engine.arena.isExpired(randomRecord(engine, domains[0]), engine.nowMs)).toBe(false);
     expect([domains[0].items, domains[0].expired]).toEqual([100, 0]);
     // A write to an expired key replaces it with a new key.
     model.set(0, 'key:7', 10, 0);
@@ -128,7 +128,7 @@ describe('while expiry is paused', () => {
     for (let i = 0; i < 9; i++) model.set(0, `key:${i}`, 100, 1);
     model.engine.sweep.isPaused = true;
     model.engine.nowMs += 2;
-    expect(model.engine.randomRecord(model.domains[0])).toBe(0);
+    expect(randomRecord(model.engine, model.domains[0])).toBe(0);
     expect(model.domains[0].items).toBe(9);
   });
 });

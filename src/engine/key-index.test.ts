@@ -97,3 +97,24 @@ it('gathers the same records as a scan, even from a cursor in a merged bucket', 
     { numRuns: 8 * EFFORT },
   );
 });
+
+it('has at most four buckets for each key, after any removals or expectation', () => {
+  fc.assert(
+    fc.property(fc.nat(3000), fc.nat(50), fc.boolean(), (peak, left, wasExpected) => {
+      const numbers = new NumberIndex();
+      if (wasExpected) numbers.index.expect(peak);
+      for (let key = 0; key < (wasExpected ? left : left + peak); key++) numbers.add(key);
+      for (let key = left; key < left + peak; key++) numbers.remove(key);
+      if (wasExpected) numbers.index.trim();
+      let [cursor, buckets, keys] = [0, 0, 0];
+      const count = (): void => void keys++;
+      do {
+        cursor = numbers.index.scan(cursor, count);
+        buckets++;
+      } while (cursor !== 0);
+      expect(keys).toBe(left);
+      expect(buckets).toBeLessThanOrEqual(Math.max(16, 4 * left));
+    }),
+    { numRuns: 16 },
+  );
+});

@@ -3,7 +3,8 @@
  * through the records themselves.
  *
  * The table grows and shrinks by one bucket at a time, so no call ever rehashes more than one
- * chain, and it costs 4 bytes a key at any size. Source: W. Litwin, "Linear hashing", VLDB 1980.
+ * chain. It costs 4 bytes a key, and up to 16 after removals.
+ * Source: W. Litwin, "Linear hashing", VLDB 1980.
  *
  * Invariants: bucket b holds the records whose hash h has `bucketOf(h) === b`; all buckets below
  * `#count` exist, none above.
@@ -21,6 +22,7 @@ const BUCKETS_MIN = 16;
 /** A large table grows by this many buckets at a time, so that their loads overlap. */
 const GROWN_TOGETHER = 64;
 const SMALL_BUCKETS = 4096;
+const BUCKETS_A_KEY_MAX = 4;
 
 export class KeyIndex {
   readonly #arena: Arena;
@@ -93,10 +95,13 @@ export class KeyIndex {
   remove(hash: number, ref: number): void {
     this.#unlink(hash, ref, this.#arena.next(ref));
     this.keys--;
-    if (this.keys < this.#count >>> 2 && this.#count > BUCKETS_MIN) {
-      this.#shrink();
-      if (this.#count > BUCKETS_MIN) this.#shrink();
-    }
+    this.trim(BUCKETS_A_KEY_MAX);
+  }
+
+  /** Removes spare buckets, such as those for expected keys that never came. */
+  trim(bucketsMax = this.#count): void {
+    const count = Math.max(BUCKETS_MIN, this.keys * BUCKETS_A_KEY_MAX, this.#count - bucketsMax);
+    while (this.#count > count) this.#shrink();
   }
 
   /** Puts `to` in the place of `from`. */
@@ -191,7 +196,6 @@ export class KeyIndex {
     return bits === 0 ? 0 : ((reverseBits(bucket) >>> 0) + (0x8000_0000 >>> (bits - 1))) >>> 0;
   }
 
-  /** Where a record is in the order of `scan`. */
   /** A scan has visited the record if this is below its cursor. */
   orderOf(ref: number): number {
     return orderOfHash(this.#hash.ofRecord(this.#arena, ref));

@@ -13,6 +13,15 @@ export function sequence(seed: number): Random {
   return { uint32, bytes: (length) => Uint8Array.from({ length }, () => uint32() & 255) };
 }
 
+/** 0 if many draws find no unexpired record. */
+export function randomRecord(engine: Engine, domain: Domain): number {
+  for (let left = 1000; left > 0; left--) {
+    const ref = engine.drawRecord(domain);
+    if (ref !== 0) return ref;
+  }
+  return 0;
+}
+
 /** Sets a string, by default without an expiry. @returns whether it was stored */
 export function store(
   engine: Engine,

@@ -150,18 +150,16 @@ function copy(call: Call, node: NodeParts): Rest {
   });
 }
 
-/** How many random keys to try before scanning for one that this client may see. */
+/** How many buckets to try before scanning for an unexpired key that this client may see. */
 const DRAWS_MAX = 1000;
 
 function randomkey(call: Call, node: NodeParts): Rest {
   const isShown = shownOnly(call, node);
   const { arena } = call.engine;
   for (let draw = 0; draw < DRAWS_MAX; draw++) {
-    const ref = call.engine.randomRecord(call.domain);
-    if (ref === 0) {
-      call.null();
-      return;
-    }
+    if (call.domain.items === 0) return call.null();
+    const ref = call.engine.drawRecord(call.domain);
+    if (ref === 0) continue;
     const start = arena.keyStart(ref);
     const end = start + arena.keyLength(ref);
     if (isShown?.(arena.octets(ref), start, end) === false) continue;
@@ -169,10 +167,10 @@ function randomkey(call: Call, node: NodeParts): Rest {
     writeBulk(call.out, arena.octets(ref), start, end);
     return;
   }
-  if (isShown !== undefined) return firstKey(call, isShown);
+  return firstKey(call, isShown ?? (() => true));
 }
 
-/** Fallback for when few of the stored keys are visible to this client. */
+/** Fallback for when few of the stored keys are unexpired and visible to this client. */
 function* firstKey(call: Call, isShown: KeyFilter): Work {
   const count = yield* eachKey(call, isShown, 1, (octets, start, end) =>
     writeBulk(call.out, octets, start, end),

@@ -38,6 +38,7 @@ export class RecordLoader {
   withoutRoom = 0;
   readonly #target: LoadTarget;
   readonly #effect = new EffectReader();
+  readonly #prepared: Domain[] = [];
   #space: number | undefined;
   #domain: Domain | undefined;
   /** Whether the next pieces belong to a collection that is being stored. */
@@ -49,7 +50,16 @@ export class RecordLoader {
 
   /** Sizes the indexes for all keys of the file. */
   prepare({ spaces }: Head): void {
-    for (const { space, keys } of spaces) if (keys > 0) this.#domainOf(space)?.index.expect(keys);
+    for (const { space, keys } of spaces) {
+      const domain = keys > 0 ? this.#domainOf(space) : undefined;
+      domain?.index.expect(keys);
+      if (domain !== undefined) this.#prepared.push(domain);
+    }
+  }
+
+  /** Call after the last payload. Many of the keys may have expired or been unwanted. */
+  finish(): void {
+    for (const domain of this.#prepared) if (!domain.isLeaving) domain.index.trim();
   }
 
   /** @returns the error if the effects are malformed */

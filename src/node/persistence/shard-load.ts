@@ -103,6 +103,7 @@ export class ShardLoad {
     if (node.engine.memoryBytes >= head.memoryBytes) loader.prepare(head);
     const take = (payload: Uint8Array): SystemError | undefined => loader.load(payload);
     this.#reader.readRest(take, (error) => {
+      loader.finish();
       const loaded = shards.filter((held) => held.isLoading);
       for (const held of loaded) replication.endLoad(held, error === undefined);
       this.#whenCleared(loaded, () => this.#end(loader, error));

@@ -66,6 +66,7 @@ export function loadStandalone(
     );
   };
   reader.readRest(take, (error) => {
+    loader.finish();
     let loaded = 0;
     for (const domain of databases.default.values()) {
       if (error !== undefined) engine.flush(domain);

@@ -219,3 +219,13 @@ test('a node that keeps stopping right after its start does not extend the maxim
   expect(restartAfter(0.6 * DOWNTIME_MS_MAX)).toBe(12);
   expect(run.log).toMatch(/the node was down for 13m, and --max-downtime is 10m/);
 });
+
+test('keys that expire during the downtime leave no empty buckets to scan', () => {
+  const { world, process } = new Run(1);
+  const pairs = Array.from({ length: 2000 }, (_, at) => [`${at}`, '1']).flat();
+  world.ask(STANDALONE, ['FLUSHALL'], ['MSETEX', '2000', ...pairs, 'EX', '30'], ['SET', 'a', '1']);
+  world.stop(STANDALONE);
+  process.clock.stepWall(60_000_000);
+  world.start(STANDALONE);
+  expect(world.ask(STANDALONE, ['SCAN', '0', 'COUNT', '20'])).toEqual(['0,a']);
+});

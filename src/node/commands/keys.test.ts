@@ -1,0 +1,31 @@
+/** Commands that draw random keys, just after nearly all keys have expired. */
+import { expect, test } from 'vitest';
+import { NodeWorld } from '../../../test/harness/simulated/node.ts';
+
+const COUNT = 8000;
+
+function begin() {
+  const world = new NodeWorld();
+  const ask = world.mainClient.asker(100);
+  const pairs = Array.from({ length: COUNT }, (_, at) => [`{t}${at}`, '1']).flat();
+  expect(ask('MSETEX', `${COUNT}`, ...pairs, 'PX', '1000')).toBe(':1\r\n');
+  ask('SET', 'live', '1');
+  return { world, ask, engine: world.cacheNode.engine };
+}
+
+test.each(['INFO', 'RANDOMKEY'])('%s removes only a few of the expired keys', (name) => {
+  const { world, ask, engine } = begin();
+  // Active expiry is behind.
+  engine.sweep.run = () => 0;
+  world.run(1000);
+  const reply = ask(name);
+  expect(reply).toContain(name === 'INFO' ? 'db0:keys=' : 'live');
+  expect(Number(ask('DBSIZE').slice(1))).toBeGreaterThanOrEqual(COUNT - 1000);
+});
+
+test('RANDOMKEY finds the one unexpired key while expiry is paused', () => {
+  const { world, ask } = begin();
+  ask('CLIENT', 'PAUSE', '60000', 'WRITE');
+  world.run(1000);
+  for (let left = 5; left > 0; left--) expect(ask('RANDOMKEY')).toBe('$4\r\nlive\r\n');
+});
