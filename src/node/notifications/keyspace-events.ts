@@ -92,14 +92,16 @@ export class KeyspaceEvents {
     if (!classes.includes('A') && !classes.includes(kind)) return;
     const database = databases.numberOf(domain);
     const tenant = namespace?.tenant.record.number ?? 0;
-    const name = Buffer.from(event);
-    if (classes.includes('K')) {
-      const channel = Buffer.concat([Buffer.from(`__keyspace@${database}__:`), key]);
-      pubSub.notify(tenant, channel, name, key, isOfRequest);
-    }
-    if (classes.includes('E')) {
-      const channel = Buffer.from(`__keyevent@${database}__:${event}`);
-      pubSub.notify(tenant, channel, key, key, isOfRequest);
-    }
+    pubSub.notify(tenant, key, isOfRequest, (name) => messagesOf(classes, database, event, name));
   }
+}
+
+function messagesOf(classes: string, database: number, event: string, key: Uint8Array) {
+  const messages: Array<[channel: Uint8Array, message: Uint8Array]> = [];
+  if (classes.includes('K')) {
+    const channel = Buffer.concat([Buffer.from(`__keyspace@${database}__:`), key]);
+    messages.push([channel, Buffer.from(event)]);
+  }
+  if (classes.includes('E')) messages.push([Buffer.from(`__keyevent@${database}__:${event}`), key]);
+  return messages;
 }

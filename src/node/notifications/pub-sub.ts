@@ -21,7 +21,7 @@ import {
 import type { HeldMessages } from '../exec/held-messages.ts';
 import type { LongReply } from '../exec/long-reply.ts';
 import type { Read } from '../exec/reading.ts';
-import { Arguments } from '../request/request.ts';
+import { Arguments, latin1 } from '../request/request.ts';
 import { atOnce, ITEMS_AT_ONCE, STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.ts';
 import { areLarge, deliveriesOf, receiversOf, sendAtOnce, sendInSteps } from './deliveries.ts';
 import type { Session } from '../connection/session.ts';
@@ -60,6 +60,8 @@ export interface PubSubHost extends LongStallHost {
       })
     | undefined;
 }
+
+type EventMessages = (key: Uint8Array) => Array<[channel: Uint8Array, message: Uint8Array]>;
 
 export class PubSub {
   readonly #node: PubSubHost;
@@ -320,24 +322,28 @@ export class PubSub {
     return count;
   }
 
-  /** Delivers a keyspace event about `key` to the subscribers on this node: now, or when the request ends. */
-  notify(
-    tenant: number,
-    channel: Uint8Array,
-    message: Uint8Array,
-    key: Uint8Array,
-    isHeld: boolean,
-  ): void {
-    const { atomic } = this.#node;
-    if (!isHeld) {
-      this.deliver(tenant, 'channel', channel, message, key);
-      return;
+  /**
+   * Delivers a keyspace event about `key` to the subscribers on this node: now, or when the request ends.
+   *
+   * @param messagesOf is called only if the tenant has subscribers by then
+   */
+  notify(tenant: number, key: Uint8Array, isHeld: boolean, messagesOf: EventMessages): void {
+    if (isHeld) {
+      const name = latin1(key, 0, key.length);
+      this.#node.atomic.messages.add(key.length, () =>
+        this.#notifyInSteps(tenant, name, messagesOf),
+      );
+    } else if (this.#audiences.has(tenant)) {
+      for (const [channel, message] of messagesOf(key))
+        this.deliver(tenant, 'channel', channel, message, key);
     }
-    const held = { tenant, kind: 'channel', channel, message: Uint8Array.from(message) } as const;
-    const ownKey = Uint8Array.from(key);
-    atomic.messages.add(channel.length + message.length + key.length, () =>
-      this.#deliverInSteps(held, ownKey),
-    );
+  }
+
+  *#notifyInSteps(tenant: number, name: string, messagesOf: EventMessages): Work {
+    if (!this.#audiences.has(tenant)) return void (yield);
+    const key = Buffer.from(name, 'latin1');
+    for (const [channel, message] of messagesOf(key))
+      yield* this.#deliverInSteps({ tenant, kind: 'channel', channel, message }, key);
   }
 
   #audienceIn(tenant: number): Audience<Session> {
