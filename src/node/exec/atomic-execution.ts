@@ -110,8 +110,10 @@ export class AtomicExecution {
   /**
    * Call it after each step of a command. Returns the error with which the command must stop, which a
    * time limit causes only in a transaction or script, and only before the command has written.
+   *
+   * @param effectsBefore undefined once the command has replied
    */
-  stopReason(call: Call, effectsBefore: number): string | undefined {
+  stopReason(call: Call, effectsBefore: number | undefined): string | undefined {
     const { budget } = this;
     const isStoppable = this.hasParts && budget.effects === effectsBefore;
     budget.countStep();

@@ -59,9 +59,11 @@ export function* runCommand(node: CommandHost, call: Call, own: Work, replyStart
   // These stop by themselves, between their commands.
   const hasParts = command?.isOfScripting === true || command?.isExec === true;
   const isTracked = call.session.isTracking && command?.isTracked === true && !hasParts;
+  let effectsBefore: number | undefined = atomic.budget.effects;
   const work =
-    isTracked && isLongRequest(call) ? node.tracking.rememberAfter(call, command, own) : own;
-  const effectsBefore = atomic.budget.effects;
+    isTracked && isLongRequest(call)
+      ? node.tracking.rememberAfter(call, command, own, () => (effectsBefore = undefined))
+      : own;
   const request = saveRequest(call);
   out.bytesMax = node.clientMemory.replyBytesMax;
   let failure: string | undefined;

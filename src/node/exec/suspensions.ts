@@ -11,8 +11,8 @@
  *   `late-expiry.ts`. A write that would evict from them borrows from the headroom instead, and the lock
  *   is held until that is repaid. One that cannot may wait: see `locked-memory.ts`.
  * - **Its view is fixed**: see `atomic-execution.ts` and `suspended-work.ts`.
- * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. So are broadcast
- *   invalidations. Others need not wait: they carry no data, and the read that follows one is blocked.
+ * - **Messages and keyspace events** are sent at the end: see `held-messages.ts`. So are
+ *   invalidations for many clients. Others need not wait: the read that follows one is blocked.
  *   Pub/Sub commands may have to: see `channel-waits.ts`.
  * - **Replication.** Its changes enter the stream as one block at the end. Other namespaces' writes
  *   to the shard go first, which is safe because they share no key, and what it has freed still

@@ -43,7 +43,7 @@ interface OwnHost {
   readonly rules: { locksNamespace(command: Command): boolean };
   readonly admission: { complete(call: Call, command: Command, replyStart: number): void };
   readonly tracking: {
-    rememberAfter(call: Call, command: Command, work: Work): Work;
+    rememberAfter(call: Call, command: Command, work: Work, onWorkDone: () => void): Work;
     commandDone(session: Session): void;
     flushBroadcasts(): void;
   };

@@ -54,10 +54,16 @@ export function removeFrom(words: Uint32Array, from: number, size: number, reade
   list[count - 1] = 0;
 }
 
-export function readersIn(words: Uint32Array, from: number, size: number): number[] {
+/** It may stop once it has more than `enough`. */
+export function readersIn(
+  words: Uint32Array,
+  from: number,
+  size: number,
+  enough: number,
+): number[] {
   const readers: number[] = [];
   const count = wordsOf(size);
-  for (let i = 0; i < count; i++) {
+  for (let i = 0; i < count && readers.length <= enough; i++) {
     let word = words[from + i];
     if ((size & IS_BITS) === 0) {
       if (word !== 0) readers.push(word - 1);

@@ -100,8 +100,8 @@ export class TrackingPage {
     removeFrom(this.#words, at + HEADER_WORDS, this.#words[at + 1] >>> 16, reader);
   }
 
-  readersOf(at: number): number[] {
-    return readersIn(this.#words, at + HEADER_WORDS, this.#words[at + 1] >>> 16);
+  readersOf(at: number, enough = Infinity): number[] {
+    return readersIn(this.#words, at + HEADER_WORDS, this.#words[at + 1] >>> 16, enough);
   }
 
   scopeOf(at: number): number {

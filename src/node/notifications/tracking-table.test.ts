@@ -43,7 +43,7 @@ class World {
     const expected = [...this.#known]
       .filter(([client, keys]) => client.startsWith(`${domain}`) && keys.has(key))
       .map(([client]) => client);
-    const clients = this.table.take(domains[domain], Buffer.from(key), 0, key.length);
+    const clients = this.table.take(domains[domain], Buffer.from(key), 0, key.length) ?? [];
     deepStrictEqual(clients.toSorted(), expected.toSorted());
     this.#reported(Buffer.from(key), clients);
   }
@@ -151,7 +151,7 @@ it('evicts the keys of the heaviest readers first', () => {
   for (let i = 0; i < 20_000; i++) world.read('0 a', keyOf(i));
   let reported = 0;
   for (let i = 0; i < 100; i++) {
-    reported += world.table.take(domains[1], Buffer.from(keyOf(i)), 0, 16).length;
+    reported += world.table.take(domains[1], Buffer.from(keyOf(i)), 0, 16)?.length ?? 0;
   }
   expect(reported).toBe(100);
 });

@@ -132,8 +132,14 @@ export class TrackingTable<Client> {
     }
   }
 
-  /** Removes a changed key, and returns the clients that have read it. */
-  take(domain: Domain, bytes: Uint8Array, start: number, end: number): readonly Client[] {
+  /** Removes a changed key, and returns the clients that have read it. With too many, it does neither. */
+  take(
+    domain: Domain,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    countMax = Infinity,
+  ): readonly Client[] | undefined {
     const scope = this.#scopes.get(domain);
     const length = end - start;
     if (scope === undefined || length > KEY_BYTES_MAX) return [];
@@ -141,7 +147,9 @@ export class TrackingTable<Client> {
     const page = this.#pages.of(hash);
     const at = page?.find(hash, scope.number, bytes, start, length) ?? 0;
     if (page === undefined || at === 0) return [];
-    const clients = this.#clientsOf(page.readersOf(at));
+    const readers = page.readersOf(at, countMax);
+    if (readers.length > countMax) return undefined;
+    const clients = this.#clientsOf(readers);
     this.#remove(page, at);
     this.#pages.join(hash, WORDS_JOINED);
     return clients;

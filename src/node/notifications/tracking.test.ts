@@ -1,4 +1,5 @@
 /** Tracking of requests with very many keys, clients or prefixes. */
+import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
@@ -54,6 +55,87 @@ test.each([3000, 9000])('a write of %i keys is broadcast in steps, each key once
     const wanted = keys.filter((key) => key.startsWith(prefixes[at]));
     expect(got.toSorted().join()).toBe(wanted.toSorted().join());
   }
+});
+
+const READERS = 12;
+
+function withReaders(keys: readonly string[], options: string[] = [], tickUs = 300) {
+  const world = new NodeWorld({ tickUs });
+  world.request('MSETEX', `${keys.length}`, ...keys.flatMap((key) => [key, '1']), ...options);
+  const readers = Array.from({ length: READERS }, () =>
+    world.connect('node', HELLO, [...ON, 'NOLOOP'], ['EXISTS', ...keys]),
+  );
+  world.run(1000);
+  for (const reader of readers) reader.replies.length = 0;
+  return { world, readers };
+}
+
+test.each<[string, (keys: string[]) => string[][]]>([
+  ['DEL', (keys) => [['DEL', ...keys]]],
+  ['MSET', (keys) => [['MSET', ...keys.flatMap((key) => [key, '2'])]]],
+  ['FLUSHALL', () => [['FLUSHALL']]],
+  ['a transaction', (keys) => [['MULTI'], ['UNLINK', ...keys], ['SET', keys[0], '2'], ['EXEC']]],
+  ['a script', (keys) => [['EVAL', "redis.call('DEL', unpack(KEYS))", `${keys.length}`, ...keys]]],
+])('%s invalidates keys with many readers in steps, and before its reply', (_, requestsOf) => {
+  const keys = keysOf(200);
+  const { world, readers } = withReaders(keys);
+  const { tracking } = world.cacheNode;
+  const requests = requestsOf(keys);
+  const writer = world.connect('node', ...requests);
+  const left = new Set<number>();
+  world.until(() => left.add(tracking.keys) && writer.replies.length === requests.length);
+  expect(tracking.keys).toBe(0);
+  expect(left.size).toBeGreaterThan(5);
+  world.run(50);
+  const wanted = keys.map((key) => `invalidate,${key}`).toSorted();
+  for (const { replies } of readers) expect(replies.toSorted()).toEqual(wanted);
+});
+
+test('a NOLOOP client that writes a key with many readers, and reads it again, still tracks it', () => {
+  const { world, readers } = withReaders(['key']);
+  const [writer] = readers;
+  writer.send(['MULTI'], ['SET', 'key', '2'], ['GET', 'key'], ['EXEC']);
+  world.run(50);
+  world.request('SET', 'key', '3');
+  world.run(50);
+  expect(writer.replies.slice(3)).toEqual(['OK,2', 'invalidate,key']);
+  expect(readers[1].replies).toEqual(['invalidate,key']);
+});
+
+test.each([[[]], [[['SET', '{t}', '1']]]])(
+  'a transaction with %j and a long read keeps all its keys tracked',
+  (writes) => {
+    const world = new NodeWorld();
+    const keys = keysOf(20_000);
+    const client = world.connect('node', HELLO, ON);
+    client.send(['MULTI'], ...writes, ['EXISTS', ...keys], ['EXEC']);
+    world.run(500);
+    expect(world.cacheNode.tracking.keys).toBe(keys.length);
+  },
+);
+
+test('a command of a transaction is not stopped while its keys are recorded', () => {
+  const world = new NodeWorld({ tickUs: 300 });
+  const { settings } = world.cacheNode;
+  const resultOf = (...first: string[][]): string => {
+    const requests = [...first, ['MULTI'], ['EXISTS', ...keysOf(20_000)], ['EXEC']];
+    const client = world.connect('node', ...requests);
+    world.until(() => client.replies.length === requests.length);
+    return client.replies[requests.length - 1];
+  };
+  for (settings.scriptMsMax = 10; resultOf() !== '0';) settings.scriptMsMax += 10;
+  expect(settings.scriptMsMax).toBeGreaterThan(20);
+  settings.scriptMsMax += 5;
+  expect(resultOf(HELLO, ON)).toBe('0');
+});
+
+test('a node that invalidates many expired keys for many readers sends a busy notice', () => {
+  const keys = keysOf(500);
+  const { world } = withReaders(keys, ['PX', '5000'], 1000);
+  const reports = world.cacheNode.cluster?.link?.reports ?? assert.fail();
+  const reportBusy = vi.spyOn(reports, 'reportBusy');
+  world.until(() => world.cacheNode.tracking.keys === 0);
+  expect(reportBusy).toHaveBeenCalledWith(world.cacheNode.settings.scriptHardMsMax);
 });
 
 test('the first prefix that overlaps another is refused', () => {

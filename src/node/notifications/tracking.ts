@@ -20,7 +20,8 @@ import { Broadcasts } from './broadcasts.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import { latin1, type Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
-import { STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.ts';
+import type { LongStallHost } from '../exec/stalls.ts';
+import { isLongRequest, STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.ts';
 import type { Session } from '../connection/session.ts';
 import type { ProxyHook } from '../proxy-hook.ts';
 import type { NodeSettings } from '../settings.ts';
@@ -31,15 +32,20 @@ import { TrackingTable, type Reader, type TrackingLimits } from './tracking-tabl
 const MEMORY_SHARE = 1 / 4;
 /** The pause between two steps of `tidy`. */
 const TIDY_PAUSE_MS = 1;
+/** A request may change thousands of keys in a step. It sends those with more readers with its messages. */
+const READERS_UNHELD_MAX = 8;
 
-export interface TrackingHost {
-  readonly runtime: Pick<Runtime, 'timers'>;
+export interface TrackingHost extends LongStallHost {
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly engine: Engine;
-  readonly settings: Pick<NodeSettings, 'trackingKeysMax'>;
+  readonly settings: Pick<NodeSettings, 'trackingKeysMax' | 'scriptHardMsMax'>;
   readonly sessions: ReadonlyMap<number, Session>;
   readonly proxyHook: Pick<ProxyHook, 'redirects'> | undefined;
   readonly observers: { update(): void };
-  readonly atomic: Pick<AtomicExecution, 'isRunning' | 'hasParts' | 'messages'>;
+  readonly atomic: Pick<
+    AtomicExecution,
+    'isRunning' | 'hasParts' | 'mayWrite' | 'claim' | 'call' | 'messages'
+  >;
   readonly databases: { namespaceOf(domain: Domain): Session['namespace'] };
   readonly turn: { afterReplies(callback: () => void): void };
   readonly suspensions: { locks(session: Pick<Session, 'namespace'>): boolean };
@@ -67,7 +73,7 @@ export class Tracking {
     const memory = new OtherTables(engine);
     this.#table = new TrackingTable(engine.hash, memory, limits, (key, readers) => {
       // `NOLOOP` does not apply: an eviction is not the client's own change.
-      for (const session of readers) this.send(session, [key]);
+      this.#notify(readers, key);
     });
   }
 
@@ -145,13 +151,16 @@ export class Tracking {
   remember(call: Call, command: Command): void {
     const mode = this.#modes.get(call.session);
     if (mode?.isRemembered === true) mode.isRemembered = false;
-    else for (let key = 0; key !== -1;) key = this.#rememberSome(call, command, key);
+    // A long command that was stopped has not recorded its keys, and nobody caches its error.
+    else if (!call.failed || !isLongRequest(call))
+      for (let key = 0; key !== -1;) key = this.#rememberSome(call, command, key);
   }
 
   /** Runs the work of a long command, and then does that of `remember` in steps. */
-  *rememberAfter(call: Call, command: Command, work: Work): Work {
+  *rememberAfter(call: Call, command: Command, work: Work, onWorkDone: () => void): Work {
     const { session } = call;
     yield* work;
+    onWorkDone();
     // A command that has just blocked must not be suspended.
     if (session.blocked !== undefined && session.blocked.reason !== 'steps') return;
     for (let key = 0; (key = this.#rememberSome(call, command, key)) !== -1;) yield;
@@ -165,10 +174,14 @@ export class Tracking {
     const reader = this.#readers.get(session);
     if (reader === undefined || !command.isTracked || !this.remembers(session)) return -1;
     const keys = command.keysOf(call);
+    const { atomic, engine } = this.#node;
+    // A transaction or script that may write has settled its memory.
+    const mayGrow =
+      !(atomic.hasParts && atomic.mayWrite) ||
+      engine.allocator.isFreeFor(domain, atomic.claim.reservedBytes + 2 * this.bytes + STEP_BYTES);
     for (let key = from, size = 0; key < keys.count; key++) {
       if (key - from === STEP_ITEMS || size >= STEP_BYTES) return key;
-      // The memory of a transaction or script is settled.
-      if (key > 0 && !this.#node.atomic.hasParts) this.#table.makeReady();
+      if (mayGrow) this.#table.makeReady();
       const index = keys.at(key);
       this.#table.add(domain, bytes, starts[index], ends[index], reader);
       size += ends[index] - starts[index];
@@ -224,9 +237,25 @@ export class Tracking {
     end: number,
     writer?: Session,
   ): void {
-    for (const session of this.#table.take(domain, bytes, start, end)) {
-      this.#notify(session, bytes.slice(start, end), writer);
-    }
+    const { atomic, databases } = this.#node;
+    const isOfRequest =
+      atomic.isRunning && atomic.call?.session.namespace === databases.namespaceOf(domain);
+    const countMax = isOfRequest ? READERS_UNHELD_MAX : Infinity;
+    const readers = this.#table.take(domain, bytes, start, end, countMax);
+    if (readers?.length === 0) return;
+    const key = new Uint8Array(bytes.subarray(start, end));
+    if (readers !== undefined) this.#notify(readers, key, writer);
+    else atomic.messages.add(key.length, () => this.#invalidateHeld(domain, key, writer));
+  }
+
+  *#invalidateHeld(domain: Domain, key: Uint8Array, writer: Session | undefined): Work {
+    const readers = this.#table.take(domain, key, 0, key.length) ?? [];
+    this.#notify(readers, key, writer);
+    // A writer that is not notified may have read the key again after its change.
+    const isSkipped = writer && this.#modes.get(writer)?.noLoop && readers.includes(writer);
+    const reader = isSkipped ? this.#readers.get(writer) : undefined;
+    if (reader !== undefined) this.#table.add(domain, key, 0, key.length, reader);
+    yield;
   }
 
   /** The part of `invalidate` for broadcast mode. */
@@ -276,10 +305,15 @@ export class Tracking {
     }
   }
 
-  #notify(session: Session, key: Uint8Array, writer: Session | undefined): void {
-    if (session !== writer || this.#modes.get(session)?.noLoop === false) {
-      this.send(session, [key]);
-    }
+  #notify(readers: readonly Session[], key: Uint8Array, writer?: Session): void {
+    const keys = [key];
+    const { cluster, runtime, settings } = this.#node;
+    // Expiry and replicated changes bring thousands of keys at once.
+    if (readers.length > READERS_UNHELD_MAX)
+      cluster?.atomicContinues(runtime.clock.monotonicUs(), settings.scriptHardMsMax);
+    for (const session of readers)
+      if (session !== writer || this.#modes.get(session)?.noLoop === false)
+        this.send(session, keys);
   }
 
   /** @param keys undefined: all keys */
