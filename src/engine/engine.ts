@@ -375,7 +375,7 @@ export class Engine {
 
   /** A record of a random bucket; 0 if that is empty or the record has expired. Nearly all draws may miss. */
   drawRecord(domain: Domain): number {
-    const ref = domain.index.sample(this.#random.uint32());
+    const ref = domain.index.sample(this.#random);
     return ref !== 0 && this.#isLive(domain, ref) ? ref : 0;
   }
 

@@ -9,7 +9,7 @@
  * Invariants: bucket b holds the records whose hash h has `bucketOf(h) === b`; all buckets below
  * `#count` exist, none above.
  */
-import { invariant } from '../base/runtime/index.ts';
+import { invariant, type Random } from '../base/runtime/index.ts';
 import type { Arena } from './arena.ts';
 import type { KeyHash } from './hash.ts';
 import { GatheredRecords } from './key-search.ts';
@@ -201,15 +201,15 @@ export class KeyIndex {
     return orderOfHash(this.#hash.ofRecord(this.#arena, ref));
   }
 
-  /** A record of a bucket chosen by `random`, or 0 where that bucket is empty. */
-  sample(random: number): number {
+  /** A record of a random bucket, or 0 where that bucket is empty. */
+  sample(random: Random): number {
     const arena = this.#arena;
-    const head = this.#head(this.#bucketOf(random));
+    const head = this.#head(this.#bucketOf(random.uint32()));
     let length = 0;
     for (let ref = head; ref !== 0; ref = arena.next(ref)) length++;
     if (length === 0) return 0;
     let ref = head;
-    for (let skip = (random >>> 8) % length; skip > 0; skip--) ref = arena.next(ref);
+    for (let skip = random.uint32() % length; skip > 0; skip--) ref = arena.next(ref);
     return ref;
   }
 

@@ -1,4 +1,4 @@
-/** Commands that draw random keys, just after nearly all keys have expired. */
+/** Commands that draw random keys, also just after nearly all keys have expired. */
 import { expect, test } from 'vitest';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
@@ -28,4 +28,24 @@ test('RANDOMKEY finds the one unexpired key while expiry is paused', () => {
   ask('CLIENT', 'PAUSE', '60000', 'WRITE');
   world.run(1000);
   for (let left = 5; left > 0; left--) expect(ask('RANDOMKEY')).toBe('$4\r\nlive\r\n');
+});
+
+test('RANDOMKEY reaches all keys', () => {
+  const [count, draws] = [600, 20_000];
+  const { world, ask } = begin();
+  ask('FLUSHALL');
+  ask('MSET', ...Array.from({ length: count }, (_key, at) => [`{t}k${at}`, '1']).flat());
+  const { replies } = world.connect('node', ...Array.from({ length: draws }, () => ['RANDOMKEY']));
+  world.until(() => replies.length === draws);
+  expect(new Set(replies).size).toBe(count);
+});
+
+test('RANDOMKEY varies when the keys are in a few adjacent buckets', () => {
+  const { world, ask, engine } = begin();
+  const { replies } = world.connect('node', ...Array.from({ length: 100 }, () => ['RANDOMKEY']));
+  // As after deleting nearly all keys in the order of `SCAN`.
+  engine.drawRecord = () => 0;
+  world.until(() => replies.length === 100);
+  expect(new Set(replies).size).toBeGreaterThan(80);
+  expect(ask('EXISTS', replies[0])).toBe(':1\r\n');
 });

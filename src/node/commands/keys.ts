@@ -167,15 +167,17 @@ function randomkey(call: Call, node: NodeParts): Rest {
     writeBulk(call.out, arena.octets(ref), start, end);
     return;
   }
-  return firstKey(call, isShown ?? (() => true));
+  return scannedKey(call, node, isShown ?? (() => true));
 }
 
-/** Fallback for when few of the stored keys are unexpired and visible to this client. */
-function* firstKey(call: Call, isShown: KeyFilter): Work {
-  const count = yield* eachKey(call, isShown, 1, (octets, start, end) =>
-    writeBulk(call.out, octets, start, end),
-  );
-  if (count === 0) call.null();
+/** Fallback for when few buckets have an unexpired key that this client may see: one of the first such keys. */
+function* scannedKey(call: Call, { runtime }: NodeParts, isShown: KeyFilter): Work {
+  const count = yield* eachKey(call, isShown, DRAWS_MAX);
+  let skipped = count === 0 ? 0 : runtime.random.uint32() % count;
+  const isChosen: KeyFilter = (...key) => isShown(...key) && skipped-- === 0;
+  const write = (octets: Uint8Array, start: number, end: number): void =>
+    writeBulk(call.out, octets, start, end);
+  if (count === 0 || (yield* eachKey(call, isChosen, 1, write)) === 0) call.null();
 }
 
 function dbsize(call: Call, node: NodeParts): void {
