@@ -12,6 +12,7 @@ export interface Watch {
   readonly session: Watcher;
   readonly domain: Domain;
   readonly key: Uint8Array;
+  readonly hash: number;
   /** In a cluster: the key's slot, and since when its primary had led it when the watch began. */
   readonly slot: number;
   readonly epoch: number;

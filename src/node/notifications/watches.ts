@@ -53,16 +53,17 @@ export class Watches {
     if (watched.watches.has(name)) return;
     // Removes an already expired key now, so that this does not count as a change later.
     this.#node.engine.find(domain, bytes, start, end - start);
+    const hash = this.#hashOf(bytes, start, end);
     const watch: Watch = {
       session,
       domain,
       key: bytes.slice(start, end),
+      hash,
       slot,
       epoch: this.epochOf(slot),
     };
     watched.watches.set(name, watch);
     watched.bytes += WATCH_BYTES + end - start;
-    const hash = this.#hashOf(bytes, start, end);
     const others = this.#byHash.get(hash);
     if (others === undefined) this.#byHash.set(hash, new Set([watch]));
     else others.add(watch);
@@ -102,7 +103,8 @@ export class Watches {
   changed(domain: Domain, bytes: Uint8Array, start: number, end: number): void {
     const hash = this.#hashOf(bytes, start, end);
     for (const watch of this.#byHash.get(hash) ?? []) {
-      if (isOf(watch, domain, bytes, start, end)) note(watch.session);
+      const { watched } = watch.session;
+      if (watched !== undefined) watched.hasChanged ||= isOf(watch, domain, bytes, start, end);
     }
     if (this.#tables.size === 0) return;
     for (const [watched, table] of this.#tables.get(domain) ?? []) {
@@ -170,10 +172,9 @@ export class Watches {
   /** Removes all watches of the client. */
   end(session: Watcher): void {
     for (const watch of session.watched?.watches.values() ?? []) {
-      const hash = this.#hashOf(watch.key, 0, watch.key.length);
-      const others = this.#byHash.get(hash);
+      const others = this.#byHash.get(watch.hash);
       others?.delete(watch);
-      if (others?.size === 0) this.#byHash.delete(hash);
+      if (others?.size === 0) this.#byHash.delete(watch.hash);
     }
     if (session.watched?.further !== undefined) this.#dropTables(session.watched);
     session.setWatched(undefined);
