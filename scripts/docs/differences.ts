@@ -137,12 +137,14 @@ All tenants of a node wait for the following work. The times are from the machin
 - Sending a message that is published at a proxy, at another node, or while its namespace is locked, and a proxy's keyspace events and broadcast invalidations: up to 2 ms for each client.
 - At a proxy, splitting a request by shard and merging its replies, or those of \`SCRIPT EXISTS\`: about 80 ms for 100,000 keys, and 3 ms for each megabyte.
 - A blocking command that is woken behind hundreds of other clients of its key: 0.1 to 0.2 ms for a thousand popped elements, and 0.8 ms for a thousand stream entries.
-- Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand. Invalidating keys that expire, that another namespace's write evicts, or that change on a replica or behind a proxy: about 2 ms for a thousand messages, one for each key and reader. A node sends a busy notice meanwhile.
+- Recording the keys of a tracking client's command that blocks: about 2 ms for a thousand.
+- Invalidations and keyspace events for keys that expire, that a short command or another namespace evicts, that the full tracking table drops, or that change on a replica or behind a proxy: 0.5 to 2 ms for a thousand messages, one for each key and receiver. A node sends a busy notice meanwhile.
 - Copying, checking, parsing or hashing one string, element or name, except in \`SET\`, \`RESTORE\` and \`BITOP\`: 1 to 4 ms for each megabyte, up to \`max-value-size\`. Evicting small keys for a write of up to 1 MiB (4 MiB if most keys are large), or for one that had to wait while it evicted: about 13 ms for each megabyte, and up to 50 ms with values of a few bytes.
 - Editing a collection that stays compact because \`CONFIG SET\` has raised a limit such as \`hash-max-listpack-value\`: about 0.02 ms for each of its megabytes and each item. Delivering or claiming an entry for a consumer with a very long name: 25 to 60 ms for each megabyte of the name, and 3 ms to acknowledge it.
 - The values below 64 KiB in an \`MGET\` that consists mostly of larger ones: 1 to 4 ms for each megabyte.
 - Large elements that a write names, as in \`HEXPIRE\`, that \`XREADGROUP\` delivers after it has blocked, or that \`SPOP\` draws among small ones: 1 to 5 ms for each megabyte of up to 4,096 elements. A stream entry is one element, and a consumer's name counts for each of its pending entries.
 - Saving the large elements that a write changes while a long reply reads them: 1 to 3 ms for each megabyte, up to the limit of a reply if that has one.
+- Dropping the watched keys of clients that disconnect together: about 0.5 ms for a thousand.
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
 - Starting a tenant's Lua interpreter: up to 15 ms. A node keeps up to about 100 of them, and a tenant's functions need one of their own. The first script on a node without the JIT warm-up: about 75 ms.

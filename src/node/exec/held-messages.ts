@@ -15,6 +15,7 @@ export class HeldMessages {
   hasSubscribed = false;
   readonly #sends: Array<() => Work> = [];
   #bytes = 0;
+  #names: Set<string> | undefined;
 
   get isEmpty(): boolean {
     return this.#bytes === 0;
@@ -32,14 +33,23 @@ export class HeldMessages {
     this.#bytes += bytes + OVERHEAD_BYTES;
   }
 
+  /** Adds it unless one of that name is waiting. */
+  addOnce(name: string, send: () => Work): void {
+    if (this.#names?.has(name) === true) return;
+    this.add(name.length, send);
+    (this.#names ??= new Set()).add(name);
+  }
+
   *send(): Work {
     this.#bytes = 0;
+    this.#names = undefined;
     this.areCounted = false;
     for (const send of this.#sends.splice(0)) yield* send();
   }
 
   discard(): void {
     this.#bytes = this.#sends.length = 0;
+    this.#names = undefined;
     this.areCounted = false;
   }
 }

@@ -9,7 +9,7 @@
 import { slotOfChannel } from '../slots.ts';
 import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
 import type { Call } from '../exec/call.ts';
-import { announceStall, type LongStallHost } from '../exec/stalls.ts';
+import { announceStall, noteReceivers, type LongStallHost } from '../exec/stalls.ts';
 import {
   type Publication,
   Audience,
@@ -41,7 +41,7 @@ interface Leftovers {
 }
 
 export interface PubSubHost extends LongStallHost {
-  readonly runtime: Pick<Runtime, 'timers'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly settings: LongStallHost['settings'] & { readonly inputBytesMax: number };
   readonly atomic: {
     readonly isRunning: boolean;
@@ -335,7 +335,7 @@ export class PubSub {
       );
     } else if (this.#audiences.has(tenant)) {
       for (const [channel, message] of messagesOf(key))
-        this.deliver(tenant, 'channel', channel, message, key);
+        noteReceivers(this.#node, this.deliver(tenant, 'channel', channel, message, key));
     }
   }
 

@@ -138,6 +138,53 @@ test('a node that invalidates many expired keys for many readers sends a busy no
   expect(reportBusy).toHaveBeenCalledWith(world.cacheNode.settings.scriptHardMsMax);
 });
 
+test('a node that sends the events of many expired keys to many subscribers sends a busy notice', () => {
+  const world = new NodeWorld({ tickUs: 1000 });
+  const { settings, observers, cluster } = world.cacheNode;
+  settings.keyspaceEvents = 'Ex';
+  observers.update();
+  const subscribe = ['SUBSCRIBE', '__keyevent@0__:expired'];
+  const [{ replies }] = Array.from({ length: READERS }, () => world.connect('node', subscribe));
+  const reportBusy = vi.spyOn(cluster?.link?.reports ?? assert.fail(), 'reportBusy');
+  world.request('MSETEX', '500', ...keysOf(500).flatMap((key) => [key, '1']), 'PX', '2000');
+  world.until(() => replies.length === 501);
+  expect(reportBusy).toHaveBeenCalledWith(settings.scriptHardMsMax);
+});
+
+test('keys that expire together are broadcast together', () => {
+  const world = new NodeWorld();
+  const { replies } = world.connect('node', HELLO, broadcast([]));
+  world.request('MSETEX', '200', ...keysOf(200).flatMap((key) => [key, '1']), 'PX', '500');
+  world.run(100);
+  replies.length = 0;
+  world.run(2000);
+  expect(replies.flatMap((reply) => reply.split(',').slice(1))).toHaveLength(200);
+  expect(replies.length).toBeLessThan(10);
+});
+
+test('a request holds one invalidation for a key that it changes many times', () => {
+  const { world, readers } = withReaders(['key']);
+  const add = vi.spyOn(world.cacheNode.atomic.messages, 'add');
+  world.request('EVAL', "for _ = 1, 50 do redis.call('INCR', KEYS[1]) end", '1', 'key');
+  world.run(500);
+  readers[0].send(['GET', 'key']);
+  world.run(50);
+  expect(add).toHaveBeenCalledOnce();
+  expect(readers[0].replies).toEqual(['invalidate,key', '51']);
+});
+
+test('the readers of a key are notified of each transaction', () => {
+  const count = 3;
+  const { world, readers } = withReaders(['key']);
+  for (let left = count; left > 0; left--) {
+    world.send(['MULTI'], ['INCR', 'key'], ['EXEC']);
+    world.run(100);
+    for (const reader of readers) reader.send(['EXISTS', 'key']);
+    world.run(100);
+  }
+  expect(readers[0].replies.join(' ')).toBe('invalidate,key 1 '.repeat(count).trim());
+});
+
 test('the first prefix that overlaps another is refused', () => {
   const client = new NodeWorld().connect('node', HELLO);
   client.take();

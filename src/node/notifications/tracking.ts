@@ -20,7 +20,7 @@ import { Broadcasts } from './broadcasts.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import { latin1, type Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
-import type { LongStallHost } from '../exec/stalls.ts';
+import { noteReceivers, RECEIVERS_AT_ONCE, type FanOutHost } from '../exec/stalls.ts';
 import { isLongRequest, STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.ts';
 import type { Session } from '../connection/session.ts';
 import type { ProxyHook } from '../proxy-hook.ts';
@@ -32,10 +32,8 @@ import { TrackingTable, type Reader, type TrackingLimits } from './tracking-tabl
 const MEMORY_SHARE = 1 / 4;
 /** The pause between two steps of `tidy`. */
 const TIDY_PAUSE_MS = 1;
-/** A request may change thousands of keys in a step. It sends those with more readers with its messages. */
-const READERS_UNHELD_MAX = 8;
 
-export interface TrackingHost extends LongStallHost {
+export interface TrackingHost extends FanOutHost {
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly engine: Engine;
   readonly settings: Pick<NodeSettings, 'trackingKeysMax' | 'scriptHardMsMax'>;
@@ -226,7 +224,6 @@ export class Tracking {
     this.invalidateReaders(domain, bytes, start, end, writer);
     if (this.#broadcasters === 0) return;
     this.broadcast(this.#node.databases.namespaceOf(domain), bytes, start, end, writer);
-    if (writer === undefined && !this.#node.atomic.isRunning) this.flushBroadcasts();
   }
 
   /** The part of `invalidate` for the default mode. A proxy learns of the two parts separately. */
@@ -240,14 +237,16 @@ export class Tracking {
     const { atomic, databases } = this.#node;
     const isOfRequest =
       atomic.isRunning && atomic.call?.session.namespace === databases.namespaceOf(domain);
-    const countMax = isOfRequest ? READERS_UNHELD_MAX : Infinity;
+    const countMax = isOfRequest ? RECEIVERS_AT_ONCE : Infinity;
     const readers = this.#table.take(domain, bytes, start, end, countMax);
     if (readers?.length === 0) return;
-    const key = new Uint8Array(bytes.subarray(start, end));
-    if (readers !== undefined) this.#notify(readers, key, writer);
-    else atomic.messages.add(key.length, () => this.#invalidateHeld(domain, key, writer));
+    if (readers !== undefined) return this.#notify(readers, bytes.slice(start, end), writer);
+    const name = latin1(bytes, start, end);
+    const send = (): Work => this.#invalidateHeld(domain, Buffer.from(name, 'latin1'), writer);
+    atomic.messages.addOnce(`${domain.id}:${name}`, send);
   }
 
+  /** The key has stayed in the table, so that holding it costs the same for any number of readers. */
   *#invalidateHeld(domain: Domain, key: Uint8Array, writer: Session | undefined): Work {
     const readers = this.#table.take(domain, key, 0, key.length) ?? [];
     this.#notify(readers, key, writer);
@@ -266,7 +265,7 @@ export class Tracking {
     end: number,
     writer?: Session,
   ): void {
-    // A suspended request has no `commandDone` in this turn.
+    // A suspended request has no `commandDone` in this turn, nor has an expiry.
     if (!this.#willFlush) this.#node.turn.afterReplies(this.#endTurn);
     this.#willFlush = true;
     this.#broadcasts.note(namespace, latin1(bytes, start, end), writer);
@@ -307,10 +306,7 @@ export class Tracking {
 
   #notify(readers: readonly Session[], key: Uint8Array, writer?: Session): void {
     const keys = [key];
-    const { cluster, runtime, settings } = this.#node;
-    // Expiry and replicated changes bring thousands of keys at once.
-    if (readers.length > READERS_UNHELD_MAX)
-      cluster?.atomicContinues(runtime.clock.monotonicUs(), settings.scriptHardMsMax);
+    noteReceivers(this.#node, readers.length);
     for (const session of readers)
       if (session !== writer || this.#modes.get(session)?.noLoop === false)
         this.send(session, keys);
