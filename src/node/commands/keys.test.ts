@@ -1,5 +1,5 @@
 /** Commands that draw random keys, also just after nearly all keys have expired. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { NodeWorld } from '../../../test/harness/simulated/node.ts';
 
 const COUNT = 8000;
@@ -48,4 +48,12 @@ test('RANDOMKEY varies when the keys are in a few adjacent buckets', () => {
   world.until(() => replies.length === 100);
   expect(new Set(replies).size).toBeGreaterThan(80);
   expect(ask('EXISTS', replies[0])).toBe(':1\r\n');
+});
+
+test('the fallback of RANDOMKEY stops soon after its first key', () => {
+  const { ask, engine } = begin();
+  engine.drawRecord = () => 0;
+  const scan = vi.spyOn(engine, 'scan');
+  expect(ask('RANDOMKEY')).toMatch(/^\$\d/);
+  expect(scan.mock.calls.length).toBeLessThan(COUNT / 5);
 });

@@ -170,14 +170,25 @@ function randomkey(call: Call, node: NodeParts): Rest {
   return scannedKey(call, node, isShown ?? (() => true));
 }
 
-/** Fallback for when few buckets have an unexpired key that this client may see: one of the first such keys. */
-function* scannedKey(call: Call, { runtime }: NodeParts, isShown: KeyFilter): Work {
-  const count = yield* eachKey(call, isShown, DRAWS_MAX);
-  let skipped = count === 0 ? 0 : runtime.random.uint32() % count;
-  const isChosen: KeyFilter = (...key) => isShown(...key) && skipped-- === 0;
-  const write = (octets: Uint8Array, start: number, end: number): void =>
-    writeBulk(call.out, octets, start, end);
-  if (count === 0 || (yield* eachKey(call, isChosen, 1, write)) === 0) call.null();
+/**
+ * Fallback for when few buckets have an unexpired key that this client may see. It scans from a random
+ * cursor, and a little beyond the first such key, because they may all be adjacent.
+ */
+function* scannedKey(call: Call, { runtime: { random } }: NodeParts, isShown: KeyFilter): Work {
+  const { engine, domain } = call;
+  let chosen: Uint8Array | undefined;
+  let [count, left] = [0, DRAWS_MAX];
+  const isLast: KeyFilter = (octets, start, end) => {
+    if (isShown(octets, start, end) && random.uint32() % ++count === 0)
+      chosen = octets.slice(start, end);
+    return count > 0 && --left === 0;
+  };
+  yield* eachKey(call, isLast, 1, undefined, random.uint32());
+  if (count === 0) yield* eachKey(call, isLast, 1);
+  if (chosen === undefined) return call.null();
+  const ref = engine.find(domain, chosen, 0, chosen.length);
+  if (ref !== 0) engine.listed(domain, ref);
+  writeBulk(call.out, chosen);
 }
 
 function dbsize(call: Call, node: NodeParts): void {

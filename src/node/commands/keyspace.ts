@@ -56,9 +56,10 @@ export function* eachKey(
   accepts: KeyFilter,
   countMax = Infinity,
   visit?: (octets: Uint8Array, start: number, end: number) => void,
+  firstCursor = 0,
 ): Work<number> {
   const { arena } = engine;
-  let [count, cursor, buckets, bytes] = [0, 0, 0, 0];
+  let [count, cursor, buckets, bytes] = [0, firstCursor, 0, 0];
   const found = (ref: number): void => {
     const octets = arena.octets(ref);
     const start = arena.keyStart(ref);
