@@ -5,14 +5,7 @@
  */
 import type { Session } from '../connection/session.ts';
 import type { HeldMessages } from '../exec/held-messages.ts';
-import {
-  atOnce,
-  BYTES_AT_ONCE,
-  ITEMS_AT_ONCE,
-  STEP_BYTES,
-  STEP_ITEMS,
-  type Work,
-} from '../exec/work.ts';
+import { BYTES_AT_ONCE, ITEMS_AT_ONCE, STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.ts';
 import type { TrackingMode } from './tracking-mode.ts';
 
 /** About the memory of a changed key besides its text, and the cost of sending it in bytes. */
@@ -65,10 +58,14 @@ export class Broadcasts {
     messages.add(changed.bytes, () => this.#sendAll(namespace, changed));
   }
 
-  /** @param isLocked whether a suspended request holds the namespace */
-  flush(isLocked: (namespace: Session['namespace']) => boolean): void {
+  /**
+   * @param isLocked whether a suspended request holds the namespace
+   * @param onStep called regularly if it takes long
+   */
+  flush(isLocked: (namespace: Session['namespace']) => boolean, onStep: () => void): void {
     for (const [namespace, changed] of [...this.#changed]) {
-      if (changed.isFull || !isLocked(namespace)) atOnce(this.#sendAll(namespace, changed));
+      if (changed.isFull || !isLocked(namespace))
+        for (const _ of this.#sendAll(namespace, changed)) onStep();
     }
   }
 
@@ -79,6 +76,7 @@ export class Broadcasts {
     const sorted = [...changed.keys()].toSorted();
     const writers = new Set(changed.values());
     const byPrefix = new Map<string, Buffer[]>();
+    const visible: VisibleKeys = new Map();
     const keyBytes = changed.bytes / changed.size;
     let [lookups, bytes] = [0, 0];
     for (const [session, { broadcast, prefixes, noLoop }] of this.#modes) {
@@ -89,7 +87,9 @@ export class Broadcasts {
         if (shared.length === 0) continue;
         byPrefix.set(prefix, shared);
         bytes += shared.length * keyBytes;
-        const keys = keysFor(session, noLoop && writers.has(session), shared, changed);
+        let keys = visibleTo(session, shared, visible);
+        if (noLoop && writers.has(session))
+          keys = keys.filter((key) => changed.get(key.toString('latin1')) !== session);
         if (keys.length > 0) this.#send(session, keys);
       }
       if (lookups < STEP_ITEMS && bytes < STEP_BYTES) continue;
@@ -113,12 +113,15 @@ function keysWith(prefix: string, sorted: readonly string[]): Buffer[] {
   return keys;
 }
 
-/** Without the keys that the client may not see, or with `skipsOwn` has changed itself. */
-function keysFor(session: Session, skipsOwn: boolean, keys: Buffer[], changed: Changed): Buffer[] {
-  const access = session.user?.access;
-  if (access === undefined && !skipsOwn) return keys;
-  return keys.filter(
-    (key) =>
-      access?.sees(key) !== false && !(skipsOwn && changed.get(key.toString('latin1')) === session),
-  );
+/** By list and by permissions, so that the clients of one user share its encoding. */
+type VisibleKeys = Map<Buffer[], Map<object, Buffer[]>>;
+
+/** Without the keys that the client may not see. */
+function visibleTo({ user }: Session, keys: Buffer[], known: VisibleKeys): Buffer[] {
+  const access = user?.access;
+  if (access === undefined) return keys;
+  const byAccess = known.get(keys) ?? new Map<object, Buffer[]>();
+  const visible = byAccess.get(access) ?? keys.filter((key) => access.sees(key));
+  known.set(keys, byAccess.set(access, visible));
+  return visible;
 }

@@ -151,6 +151,19 @@ test('a node that sends the events of many expired keys to many subscribers send
   expect(reportBusy).toHaveBeenCalledWith(settings.scriptHardMsMax);
 });
 
+test('a node that broadcasts many expired keys checks whether a busy notice is due', () => {
+  const world = new NodeWorld();
+  const keys = keysOf(200).map((key) => key.padEnd(700, 'k'));
+  world.request('MSETEX', '200', ...keys.flatMap((key) => [key, '1']), 'PX', '1000');
+  world.run(100);
+  const clients = Array.from({ length: READERS }, () =>
+    world.connect('node', HELLO, broadcast([])),
+  );
+  const check = vi.spyOn(world.cacheNode.cluster?.busyNotice ?? assert.fail(), 'workContinues');
+  world.until(() => clients.every(({ replies }) => replies.length > 2));
+  expect(check).toHaveBeenCalled();
+});
+
 test('keys that expire together are broadcast together', () => {
   const world = new NodeWorld();
   const { replies } = world.connect('node', HELLO, broadcast([]));

@@ -281,8 +281,10 @@ export class Tracking {
 
   /** To be called when a namespace is unlocked, before another request can lock it. */
   flushBroadcasts(): void {
-    if (this.#broadcasts.areWaiting) this.#broadcasts.flush(this.#isLocked);
+    if (this.#broadcasts.areWaiting) this.#broadcasts.flush(this.#isLocked, this.#noteBusy);
   }
+
+  readonly #noteBusy = (): void => noteReceivers(this.#node, Infinity);
 
   readonly #isLocked = (namespace: Session['namespace']): boolean =>
     this.#node.suspensions.locks({ namespace });

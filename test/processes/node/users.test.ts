@@ -227,9 +227,11 @@ describe('a user', () => {
   });
 
   it.each(['a node', 'a proxy'])('is notified on %s only of its own keys', async (place) => {
-    await push(userOf('dan', '+@all ~d:* &*'));
-    await using dan = await loggedIn('dan', place === 'a proxy' ? proxied.port : nodePort());
-    await dan.ask('CLIENT', 'TRACKING', 'ON', 'BCAST');
+    await push(userOf('dan', '+@all ~d:* &*'), userOf('xia', '+@all ~x:*'));
+    const port = place === 'a proxy' ? proxied.port : nodePort();
+    await using xia = await loggedIn('xia', port);
+    await using dan = await loggedIn('dan', port);
+    for (const client of [xia, dan]) await client.ask('CLIENT', 'TRACKING', 'ON', 'BCAST');
     await dan.askAll('PSUBSCRIBE', '__key*__:*');
     await admin.exchange([
       ['SET', 'x:1', 'v'],
@@ -242,6 +244,8 @@ describe('a user', () => {
     // Keyspace events and invalidations arrive by separate paths.
     await new Promise((resolve) => setTimeout(resolve, 200));
     expect(reported()).not.toContain('x:1');
+    expect(Buffer.concat(xia.pushes).toString()).toContain('x:1');
+    expect(Buffer.concat(xia.pushes).toString()).not.toContain('d:1');
   });
 
   it('is reported by ACL commands in the format of Redis', async () => {
