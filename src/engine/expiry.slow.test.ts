@@ -113,7 +113,9 @@ describe('while expiry is paused', () => {
     const find = (name: string) => engine.read(domains[0], Buffer.from(name), 0, name.length);
     expect(find('key:7')).toBe(0);
     expect(find('key:70')).not.toBe(0);
-    expect(engine.arena.isExpired(randomRecord(engine, domains[0]), engine.nowMs)).toBe(false);
+    const drawn = randomRecord(engine, domains[0]);
+    expect(drawn).not.toBe(0);
+    expect(engine.arena.isExpired(drawn, engine.nowMs)).toBe(false);
     expect([domains[0].items, domains[0].expired]).toEqual([100, 0]);
     // A write to an expired key replaces it with a new key.
     model.set(0, 'key:7', 10, 0);

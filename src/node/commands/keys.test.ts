@@ -30,6 +30,14 @@ test('RANDOMKEY finds the one unexpired key while expiry is paused', () => {
   for (let left = 5; left > 0; left--) expect(ask('RANDOMKEY')).toBe('$4\r\nlive\r\n');
 });
 
+test('RANDOMKEY returns nil if only expired keys are stored', () => {
+  const { world, ask } = begin();
+  ask('DEL', 'live');
+  ask('CLIENT', 'PAUSE', '60000', 'WRITE');
+  world.run(1000);
+  expect([ask('RANDOMKEY'), ask('DBSIZE')]).toEqual(['$-1\r\n', `:${COUNT}\r\n`]);
+});
+
 test('RANDOMKEY reaches all keys', () => {
   const [count, draws] = [600, 20_000];
   const { world, ask } = begin();
@@ -40,10 +48,9 @@ test('RANDOMKEY reaches all keys', () => {
   expect(new Set(replies).size).toBe(count);
 });
 
-test('RANDOMKEY varies when the keys are in a few adjacent buckets', () => {
+test('RANDOMKEY varies when all its draws miss', () => {
   const { world, ask, engine } = begin();
   const { replies } = world.connect('node', ...Array.from({ length: 100 }, () => ['RANDOMKEY']));
-  // As after deleting nearly all keys in the order of `SCAN`.
   engine.drawRecord = () => 0;
   world.until(() => replies.length === 100);
   expect(new Set(replies).size).toBeGreaterThan(80);

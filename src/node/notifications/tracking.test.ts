@@ -123,7 +123,8 @@ test('a command of a transaction is not stopped while its keys are recorded', ()
     world.until(() => client.replies.length === requests.length);
     return client.replies[requests.length - 1];
   };
-  for (settings.scriptMsMax = 10; resultOf() !== '0';) settings.scriptMsMax += 10;
+  for (settings.scriptMsMax = 10; resultOf() !== '0'; settings.scriptMsMax += 10)
+    expect(settings.scriptMsMax).toBeLessThan(500);
   expect(settings.scriptMsMax).toBeGreaterThan(20);
   settings.scriptMsMax += 5;
   expect(resultOf(HELLO, ON)).toBe('0');
