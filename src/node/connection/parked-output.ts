@@ -1,7 +1,7 @@
 /** One client's replies and messages, in order, that are sent at the end of the turn. */
 import type { Connection, OutputBuffer } from '../../base/runtime/index.ts';
 import type { Outputs, Pieces } from './outputs.ts';
-import type { SharedMessages } from './shared-messages.ts';
+import { SharedMessages } from './shared-messages.ts';
 
 /** Messages are sent early once this much has accumulated. */
 const BYTES_ENOUGH = 6 * 1024;
@@ -28,7 +28,12 @@ export class ParkedOutput {
 
   /** Moves the content of `output` here; false if the parked output must be sent first. */
   add(output: OutputBuffer): boolean {
-    return this.#shared === undefined && this.#outputs.park(this.#pieces, output);
+    if (this.#shared === undefined) return this.#outputs.park(this.#pieces, output);
+    if (output.length > BYTES_ENOUGH) return false;
+    // Otherwise a client that gets own and shared messages in turn would cost a write for each.
+    this.#shared = new SharedMessages(output.bytes.slice(0, output.length), this.#shared);
+    output.clear();
+    return true;
   }
 
   /** Like `add`, for a batch's replies. `output` may get another array. */

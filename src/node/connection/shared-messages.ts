@@ -2,7 +2,7 @@
  * Messages for several clients, as an immutable list. Clients that get the same messages have the same
  * list. A list for each would outlive the young generation, and lengthen the garbage collector's pauses.
  */
-import type { OutputBuffer } from '../../base/runtime/index.ts';
+import { OutputBuffer } from '../../base/runtime/index.ts';
 
 export class SharedMessages {
   /** It must not be modified. */
@@ -16,6 +16,13 @@ export class SharedMessages {
     this.last = last;
     this.bytes = (earlier?.bytes ?? 0) + last.length;
     this.#earlier = earlier;
+  }
+
+  /** @param bytes at least the length of the message */
+  static encode(bytes: number, write: (out: OutputBuffer) => void): SharedMessages {
+    const out = new OutputBuffer(bytes);
+    write(out);
+    return new SharedMessages(out.bytes.subarray(0, out.length));
   }
 
   get isSingle(): boolean {

@@ -5,7 +5,7 @@ import {
   writePushHeader,
   type RespVersion,
 } from '../../base/resp/index.ts';
-import { OutputBuffer } from '../../base/runtime/index.ts';
+import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import { SharedMessages } from '../connection/shared-messages.ts';
 import { matchesGlob } from '../request/glob.ts';
@@ -109,11 +109,13 @@ class Delivery {
     const { key, message } = content;
     if (key !== undefined && user?.access?.sees(key) === false) return;
     if (message.length > STEP_BYTES) {
-      content.tail ??= encode(this.bytes, (out) => writeBulk(out, message));
+      content.tail ??= SharedMessages.encode(this.bytes, (out) => writeBulk(out, message));
       session.push((out) => this.#writeHead(out, version));
       session.pushShared(content.tail);
     } else if (this.sessions.size * this.bytes > COPIED_BYTES_MAX) {
-      this.#encoded[version] ??= encode(this.bytes, (out) => this.#write(out, version));
+      this.#encoded[version] ??= SharedMessages.encode(this.bytes, (out) =>
+        this.#write(out, version),
+      );
       session.pushShared(this.#encoded[version]);
     } else {
       session.push((out) => this.#write(out, version));
@@ -132,10 +134,4 @@ class Delivery {
     if (isOfPattern) writeBulk(out, Buffer.from(this.#name, 'latin1'));
     writeBulk(out, this.#content.channel);
   }
-}
-
-function encode(bytes: number, write: (out: OutputBuffer) => void): SharedMessages {
-  const out = new OutputBuffer(bytes);
-  write(out);
-  return new SharedMessages(out.bytes.subarray(0, out.length));
 }

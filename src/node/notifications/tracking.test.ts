@@ -215,3 +215,40 @@ test('the first prefix that overlaps another is refused', () => {
     }),
   );
 });
+
+test('invalidations for many readers and for one keep their order, and share writes', () => {
+  const keys = keysOf(100);
+  const popular = keys.filter((_, at) => at % 2 === 0);
+  const { world, readers } = withReaders(popular, [], 0);
+  const subscriber = world.connect('node', ['CLIENT', 'ID'], ['SUBSCRIBE', '__redis__:invalidate']);
+  world.run(50);
+  const [id] = subscriber.replies.splice(0);
+  world.connect('node', [...ON, 'REDIRECT', id], ['EXISTS', ...keys]);
+  readers[0].send(['EXISTS', ...keys]);
+  world.run(50);
+  readers[0].replies.length = 0;
+  const { connection } = world.cacheNode.sessions.get(Number(id)) ?? assert.fail();
+  const send = vi.spyOn(connection, 'send');
+  world.send(...keys.map((key) => ['SET', key, '2']));
+  world.run(50);
+  expect(readers[0].replies).toEqual(keys.map((key) => `invalidate,${key}`));
+  expect(readers[1].replies).toEqual(popular.map((key) => `invalidate,${key}`));
+  expect(subscriber.replies).toEqual(keys.map((key) => `message,__redis__:invalidate,${key}`));
+  expect(send.mock.calls.length).toBeLessThan(5);
+});
+
+test('the invalidations of many keys with many readers take few writes', () => {
+  const keys = keysOf(100);
+  const world = new NodeWorld();
+  const readers = Array.from({ length: 300 }, () =>
+    world.connect('node', HELLO, ON, ['EXISTS', ...keys]),
+  );
+  world.run(1000);
+  const sends = [...world.cacheNode.sessions.values()].map(({ connection }) =>
+    vi.spyOn(connection, 'send'),
+  );
+  world.send(...keys.map((key) => ['SET', key, '2']));
+  world.run(100);
+  for (const { replies } of readers) expect(replies.at(-1)).toBe(`invalidate,${keys[99]}`);
+  expect(Math.max(...sends.map(({ mock }) => mock.calls.length))).toBeLessThan(3);
+});

@@ -5,17 +5,8 @@
  * (`tracking-table.ts`); in broadcast mode a client registers prefixes instead. Invalidations are
  * RESP3 pushes, or are redirected to another client, which may be a RESP2 subscriber.
  */
-import {
-  writeArrayHeader,
-  writeBulk,
-  writeBulkText,
-  writeInteger,
-  writeNull,
-  writePushHeader,
-  type RespVersion,
-} from '../../base/resp/index.ts';
 import { OtherTables, type Domain, type Engine } from '../../engine/index.ts';
-import { OutputBuffer, type Runtime } from '../../base/runtime/index.ts';
+import type { Runtime } from '../../base/runtime/index.ts';
 import { Broadcasts } from './broadcasts.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import { latin1, type Call } from '../exec/call.ts';
@@ -25,6 +16,12 @@ import { isLongRequest, STEP_BYTES, STEP_ITEMS, type Work } from '../exec/work.t
 import type { Session } from '../connection/session.ts';
 import type { ProxyHook } from '../proxy-hook.ts';
 import type { NodeSettings } from '../settings.ts';
+import {
+  pushBrokenRedirect,
+  pushInvalidation,
+  share,
+  takesPushes,
+} from './invalidation-messages.ts';
 import type { TrackingMode } from './tracking-mode.ts';
 import { TrackingTable, type Reader, type TrackingLimits } from './tracking-table.ts';
 
@@ -308,6 +305,7 @@ export class Tracking {
 
   #notify(readers: readonly Session[], key: Uint8Array, writer?: Session): void {
     const keys = [key];
+    if (readers.length > RECEIVERS_AT_ONCE) share(keys);
     noteReceivers(this.#node, readers.length);
     for (const session of readers)
       if (session !== writer || this.#modes.get(session)?.noLoop === false)
@@ -335,8 +333,7 @@ export class Tracking {
   }
 
   deliver(listener: Session, keys: readonly Uint8Array[] | undefined): void {
-    if (takesPushes(listener)) listener.push((out) => writeInvalidation(out, keys));
-    else if (listener.subscriptions !== undefined) listener.push((out) => writeMessage(out, keys));
+    pushInvalidation(listener, keys);
   }
 
   /** Reports that the client's redirect target is gone. */
@@ -344,51 +341,6 @@ export class Tracking {
     const mode = this.#modes.get(session);
     if (mode === undefined) return;
     mode.isBroken = true;
-    if (session.version === 3) session.push((out) => writeBroken(out, mode.redirect));
+    if (session.version === 3) pushBrokenRedirect(session, mode.redirect);
   }
-}
-
-const takesPushes = ({ version, origin }: Session): boolean =>
-  version === 3 || origin.takesPushes === 'always';
-
-function writeBroken(out: OutputBuffer, redirect: number): void {
-  writePushHeader(out, 2, 3);
-  writeBulkText(out, 'tracking-redir-broken');
-  writeInteger(out, redirect);
-}
-
-/** Writes an invalidation as a RESP2 Pub/Sub message. */
-function writeMessage(out: OutputBuffer, keys: readonly Uint8Array[] | undefined): void {
-  writePushHeader(out, 3, 2);
-  writeBulkText(out, 'message');
-  writeBulkText(out, '__redis__:invalidate');
-  writeKeys(out, keys, 2);
-}
-
-function writeInvalidation(out: OutputBuffer, keys: readonly Uint8Array[] | undefined): void {
-  writePushHeader(out, 2, 3);
-  writeBulkText(out, 'invalidate');
-  writeKeys(out, keys, 3);
-}
-
-/** Long lists of keys as RESP, since many clients may get the same one. */
-const encodedLists = new WeakMap<readonly Uint8Array[], OutputBuffer>();
-const SHARED_KEYS_MIN = 16;
-
-function writeKeys(
-  out: OutputBuffer,
-  keys: readonly Uint8Array[] | undefined,
-  version: RespVersion,
-): void {
-  if (keys === undefined) {
-    writeNull(out, version);
-    return;
-  }
-  writeArrayHeader(out, keys.length);
-  const known = encodedLists.get(keys);
-  const list = known ?? (keys.length < SHARED_KEYS_MIN ? out : new OutputBuffer(1024));
-  if (known === undefined) for (const key of keys) writeBulk(list, key);
-  if (list === out) return;
-  encodedLists.set(keys, list);
-  out.append(list.bytes, 0, list.length);
 }
