@@ -65,13 +65,15 @@ export function joinInfo(
   return received.includes(KEYSPACE) ? received.trimEnd() + '\r\n' + databasesOf(nodes) : received;
 }
 
+/** A node that reports an `avg_ttl` of 0 has no estimate, so only the `estimated` keys count in the mean. */
 function databasesOf(nodes: readonly string[]): string {
-  const databases = new Map<string, { keys: number; expires: number; ttlSum: number }>();
+  const databases = new Map<string, Record<'keys' | 'expires' | 'estimated' | 'ttlSum', number>>();
   for (const text of nodes) {
     for (const [, name, keys, expires, ttl] of text.replaceAll('\r', '').matchAll(DATABASE)) {
-      const sum = databases.get(name) ?? { keys: 0, expires: 0, ttlSum: 0 };
+      const sum = databases.get(name) ?? { keys: 0, expires: 0, estimated: 0, ttlSum: 0 };
       sum.keys += Number(keys);
       sum.expires += Number(expires);
+      if (Number(ttl) > 0) sum.estimated += Number(expires);
       sum.ttlSum += Number(ttl) * Number(expires);
       databases.set(name, sum);
     }
@@ -80,8 +82,8 @@ function databasesOf(nodes: readonly string[]): string {
     ([one], [other]) => Number(one.slice(2)) - Number(other.slice(2)),
   );
   return inOrder
-    .map(([name, { keys, expires, ttlSum }]) => {
-      const ttl = expires === 0 ? 0 : Math.round(ttlSum / expires);
+    .map(([name, { keys, expires, estimated, ttlSum }]) => {
+      const ttl = estimated === 0 ? 0 : Math.round(ttlSum / estimated);
       return `${name}:keys=${keys},expires=${expires},avg_ttl=${ttl}\r\n`;
     })
     .join('');
