@@ -94,7 +94,7 @@ export class KeyReader {
       }
       for (let at = 0; at < indexes.length; at++) {
         entry.key.set(keys[indexes[at]]);
-        const waiting = visit(indexes[at], this.#fill(entry, replies[2 * at], replies[2 * at + 1]));
+        const waiting = visit(indexes[at], this.#fill(entry, replies[2 * at + 1], replies[2 * at]));
         if (waiting !== undefined) await waiting;
       }
     }
@@ -135,8 +135,9 @@ export class KeyReader {
   #dump(database: number, keys: readonly Buffer[], indexes: readonly number[]): Promise<Reply[]> {
     const batch = new Batch(database, indexes.length * 96);
     for (const index of indexes) {
-      batch.begin(DUMP, keys[index]);
-      batch.beginAgain(this.deadlineErrorMs === 0 ? PEXPIRETIME : PTTL);
+      // A long `DUMP` shows the key as of its start, and other clients write before it ends.
+      batch.begin(this.deadlineErrorMs === 0 ? PEXPIRETIME : PTTL, keys[index]);
+      batch.beginAgain(DUMP);
     }
     return this.#server.run(batch, { returnsLost: true });
   }
