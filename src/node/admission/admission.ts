@@ -36,7 +36,10 @@ export interface AdmissionHost {
   readonly pause: Pick<Pause, 'isOn' | 'blocks'>;
   readonly suspensions: Pick<Suspensions, 'isUsed' | 'blocks'>;
   readonly tracking: Pick<Tracking, 'remember'>;
-  readonly atomic: Pick<AtomicExecution, 'exceeded' | 'memory' | 'isRunning' | 'slot'>;
+  readonly atomic: Pick<
+    AtomicExecution,
+    'exceeded' | 'memory' | 'isRunning' | 'slot' | 'hasReplicas' | 'budget'
+  >;
   readonly clientMemory: { readonly replyBytesMax: number };
   /** Undefined on a standalone node. */
   readonly cluster: AdmittingCluster | undefined;
@@ -85,9 +88,9 @@ export class Admission {
       if (way.isAtomic && call.domain.slot < 0) atomic.slot = undefined;
     }
     if (isGuarded && !limits.allowsRequest(call, command, rules, way)) return false;
-    const mayRefuse = !way.isAtomic || atomic.memory.isUndecided;
-    if (tenant.hasDurabilityRules && mayRefuse && !limits.hasReplicas(call, command, tenant, way))
-      return false;
+    const needsReplicas =
+      tenant.hasDurabilityRules || (way.isAtomic && atomic.hasReplicas === false);
+    if (needsReplicas && !limits.hasReplicas(call, command, tenant, way, atomic)) return false;
     if (command.changesKeys && !atomic.memory.admits(call, command)) return false;
     if (way.isCharged) {
       if (tenant.isMetered && !limits.hasCpu(call, command, tenant)) return false;

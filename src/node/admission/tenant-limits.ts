@@ -5,9 +5,10 @@
 import { hasFeature, type RefusalReason } from '../../model/index.ts';
 import { refuse } from '../exec/refuse.ts';
 import type { Way } from '../exec/ways.ts';
-import type { Durability } from '../replication/durability.ts';
+import { NO_REPLICAS, type Durability } from '../replication/durability.ts';
 import type { Routing } from '../routing/routing.ts';
 import { sendBack } from '../routing/proxied.ts';
+import type { AtomicExecution } from '../exec/atomic-execution.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
 import type { NamespaceRules } from '../tenants/guardrails/namespace-rules.ts';
@@ -65,9 +66,32 @@ export class TenantLimits {
     return (!mayBeOld || requests.stillAllows(call, command)) && requests.allowsScan(call, command);
   }
 
-  /** Whether the shard has the replicas that the tenant requires for a write. */
-  hasReplicas(call: Call, command: Command, tenant: TenantState, way: Way): boolean {
-    if (!command.isWrite) return true;
+  /**
+   * Whether the shard has the replicas that the tenant requires for a write. The answer may change between
+   * slices, so a transaction or script gets only one: when it begins, or without keys at its first write.
+   */
+  hasReplicas(
+    call: Call,
+    command: Command,
+    tenant: TenantState,
+    way: Way,
+    atomic: Pick<AtomicExecution, 'hasReplicas' | 'budget'>,
+  ): boolean {
+    if (!way.isAtomic) return !command.isWrite || this.#hasReplicasNow(call, command, tenant, way);
+    if (!command.changesKeys) return true;
+    if (atomic.hasReplicas === false) return this.#refuseForReplicas(call, command, tenant);
+    // It has written unchecked if the tenant's rule was set meanwhile.
+    atomic.hasReplicas ??=
+      atomic.budget.hasWritten || this.#hasReplicasNow(call, command, tenant, way);
+    return atomic.hasReplicas;
+  }
+
+  #refuseForReplicas(call: Call, command: Command, tenant: TenantState): false {
+    this.#host.dataPath.refused('NOREPLICAS', tenant);
+    return refuse(call, command, NO_REPLICAS);
+  }
+
+  #hasReplicasNow(call: Call, command: Command, tenant: TenantState, way: Way): boolean {
     if (!command.isOnAllKeys) {
       const hasSlot = command.keysOf(call).count > 0 || call.domain.slot >= 0;
       return !hasSlot || this.hasReplicasAt(call, command, tenant, call.slot, !way.isAtomic);
@@ -75,7 +99,7 @@ export class TenantLimits {
     const { map, self } = this.#host.routing;
     return map.shards.every(
       ({ primary, slotFirst }) =>
-        primary !== self || this.hasReplicasAt(call, command, tenant, slotFirst),
+        primary !== self || this.hasReplicasAt(call, command, tenant, slotFirst, !way.isAtomic),
     );
   }
 
@@ -93,13 +117,12 @@ export class TenantLimits {
   ): boolean {
     const { routing, durability, featureVersion } = this.#host;
     if (!command.isWrite || !routing.isPrimaryOf(slot)) return true;
-    const refusal = durability.refusal(tenant.record, [slot]);
-    if (refusal === undefined) return true;
+    if (durability.refusal(tenant.record, [slot]) === undefined) return true;
     const isHeld =
       mayReturn && call.session.origin.routesItself && hasFeature(featureVersion, 'heldWrites');
     // The proxy counts a held write, once, if it is not served in time.
-    if (!isHeld) this.#host.dataPath.refused('NOREPLICAS', tenant);
-    return refuse(call, command, isHeld ? sendBack(call.session.route, routing, slot) : refusal);
+    if (isHeld) return refuse(call, command, sendBack(call.session.route, routing, slot));
+    return this.#refuseForReplicas(call, command, tenant);
   }
 
   /**

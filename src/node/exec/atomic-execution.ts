@@ -56,6 +56,8 @@ export class AtomicExecution {
   slot: number | undefined;
   /** The slot by which a transaction was routed; negative if it has no keys. */
   routedSlot = -1;
+  /** Whether its shard has the replicas that its writes need; undefined until that is checked, once. */
+  hasReplicas: boolean | undefined;
   /** False while it cannot be suspended. */
   mayPause = true;
   wasSuspended = false;

@@ -36,6 +36,7 @@ export function runTransaction(
   }
   atomic.slot = transaction.onlySlot;
   atomic.routedSlot = transaction.commonSlot;
+  atomic.hasReplicas = transaction.isRoutedWhole ? true : undefined;
   atomic.beginBudget(call.beganAtUs);
   atomic.begin(true, transaction.writesOrPublishes);
   markKeyCounts(call.domain);

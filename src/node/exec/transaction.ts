@@ -111,10 +111,14 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     return (this.#traits & TRAIT.stateful) === 0;
   }
 
+  /** Whether all the keys that it can use are in the shard of `commonSlot`. */
+  get isRoutedWhole(): boolean {
+    return this.commonSlot !== NO_SLOT && !this.#hasKeylessScript;
+  }
+
   /** The only slot that it can use; undefined if it may use any. */
   get onlySlot(): number | undefined {
-    const mayUseAny = this.#hasKeylessScript || this.isAcrossSlots;
-    return mayUseAny || this.commonSlot === NO_SLOT ? undefined : this.commonSlot;
+    return this.isRoutedWhole && !this.isAcrossSlots ? this.commonSlot : undefined;
   }
 
   get command(): Command {

@@ -24,7 +24,7 @@ import type { Routing } from '../routing/routing.ts';
 export type Writes = ReadonlyMap<PrimaryTerm, number>;
 
 /** Redis' error when `min-replicas-to-write` is not met. */
-const NO_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
+export const NO_REPLICAS = 'NOREPLICAS Not enough good replicas to write.';
 /** How long a new primary counts the map's replicas as good, while they connect. */
 const ARRIVAL_US = TIMING.failoverMs * 1000;
 /** The state that `mustStay` reads. */
