@@ -38,7 +38,7 @@ export interface AdmissionHost {
   readonly tracking: Pick<Tracking, 'remember'>;
   readonly atomic: Pick<
     AtomicExecution,
-    'exceeded' | 'memory' | 'isRunning' | 'slot' | 'hasReplicas' | 'budget'
+    'exceeded' | 'memory' | 'isRunning' | 'slot' | 'hasReplicas'
   >;
   readonly clientMemory: { readonly replyBytesMax: number };
   /** Undefined on a standalone node. */
@@ -89,7 +89,7 @@ export class Admission {
     }
     if (isGuarded && !limits.allowsRequest(call, command, rules, way)) return false;
     const needsReplicas =
-      tenant.hasDurabilityRules || (way.isAtomic && atomic.hasReplicas === false);
+      tenant.hasDurabilityRules || (way.isAtomic && atomic.hasReplicas !== true);
     if (needsReplicas && !limits.hasReplicas(call, command, tenant, way, atomic)) return false;
     if (command.changesKeys && !atomic.memory.admits(call, command)) return false;
     if (way.isCharged) {

@@ -24,8 +24,19 @@ const tolerant = (keyCount: string, head = ''): string[] => [
 ];
 
 const transaction = fc
-  .array(fc.constantFrom(...WRITES), { minLength: KEYS.length, maxLength: KEYS.length })
-  .map((writes) => [['MULTI'], ...KEYS.flatMap((key, at) => [pause, writes[at](key)]), ['EXEC']]);
+  .tuple(
+    fc.constantFrom(['PING'], ['PUBLISH', 'channel', 'message']),
+    fc.oneof(
+      fc.array(fc.constantFrom(...WRITES), { minLength: KEYS.length, maxLength: KEYS.length }),
+      fc.constantFrom(...WRITES.map((write) => KEYS.map(() => write))),
+    ),
+  )
+  .map(([first, writes]) => [
+    ['MULTI'],
+    first,
+    ...KEYS.flatMap((key, at) => [pause, writes[at](key)]),
+    ['EXEC'],
+  ]);
 const script = fc.constantFrom([tolerant('1')], [tolerant('0')], [tolerant('0', '#!lua\n')]);
 
 /** Runs the requests while the tenant's rule is switched at these times. Its replica never connects. */
@@ -67,4 +78,13 @@ test('a transaction or script gets one answer, whenever replicas are missing', (
     { numRuns: 100 },
   );
   expect(outcomes.size).toBe(2);
+});
+
+test('a message before the first write does not replace the check', () => {
+  const write = ['EVAL', `redis.call('DEL', '${KEYS[0]}')`, '0'];
+  const requests = [['MULTI'], ['PUBLISH', 'channel', 'message'], write, ['EXEC']];
+  expect([true, false].map((isRuled) => changedBy(requests, isRuled, [])[0])).toEqual([
+    false,
+    true,
+  ]);
 });

@@ -75,14 +75,13 @@ export class TenantLimits {
     command: Command,
     tenant: TenantState,
     way: Way,
-    atomic: Pick<AtomicExecution, 'hasReplicas' | 'budget'>,
+    atomic: Pick<AtomicExecution, 'hasReplicas'>,
   ): boolean {
     if (!way.isAtomic) return !command.isWrite || this.#hasReplicasNow(call, command, tenant, way);
     if (!command.changesKeys) return true;
     if (atomic.hasReplicas === false) return this.#refuseForReplicas(call, command, tenant);
-    // It has written unchecked if the tenant's rule was set meanwhile.
     atomic.hasReplicas ??=
-      atomic.budget.hasWritten || this.#hasReplicasNow(call, command, tenant, way);
+      !tenant.hasDurabilityRules || this.#hasReplicasNow(call, command, tenant, way);
     return atomic.hasReplicas;
   }
 
