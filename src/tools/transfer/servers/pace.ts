@@ -5,7 +5,7 @@ import { sleep } from './retry.ts';
 const BURSTS_PER_SECOND = 20;
 
 export class Pace {
-  /** The most requests to send at once. */
+  /** The most requests to send at once. It is even, since a key is read with two. */
   readonly burst: number;
   readonly #runtime: ClientRuntime;
   readonly #perSecond: number;
@@ -14,7 +14,7 @@ export class Pace {
   constructor(runtime: ClientRuntime, perSecond: number) {
     this.#runtime = runtime;
     this.#perSecond = perSecond;
-    this.burst = Math.ceil(perSecond / BURSTS_PER_SECOND);
+    this.burst = 2 * Math.ceil(perSecond / BURSTS_PER_SECOND / 2);
   }
 
   /** Resolves when this many requests may be sent. */

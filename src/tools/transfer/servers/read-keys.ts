@@ -38,6 +38,7 @@ export class KeyReader {
   canMeasure = true;
   readonly #server: Server;
   #assumedBytes = ASSUMED_BYTES;
+  #mayUseMulti = true;
 
   constructor(server: Server) {
     this.#server = server;
@@ -94,7 +95,7 @@ export class KeyReader {
       }
       for (let at = 0; at < indexes.length; at++) {
         entry.key.set(keys[indexes[at]]);
-        const waiting = visit(indexes[at], this.#fill(entry, replies[2 * at + 1], replies[2 * at]));
+        const waiting = visit(indexes[at], this.#fill(entry, replies[2 * at], replies[2 * at + 1]));
         if (waiting !== undefined) await waiting;
       }
     }
@@ -132,14 +133,44 @@ export class KeyReader {
     return { indexes: open.splice(0, count), bytes };
   }
 
-  #dump(database: number, keys: readonly Buffer[], indexes: readonly number[]): Promise<Reply[]> {
+  /** Returns two replies for each key: its value and its expiry. */
+  async #dump(
+    database: number,
+    keys: readonly Buffer[],
+    indexes: readonly number[],
+  ): Promise<Reply[]> {
+    // A long `DUMP` of cachectl shows the key as of its start, and other clients write before it ends.
+    // A `PTTL` counts from its reply, so it goes last.
+    const [first, second] = this.deadlineErrorMs === 0 ? [PEXPIRETIME, DUMP] : [DUMP, PTTL];
     const batch = new Batch(database, indexes.length * 96);
     for (const index of indexes) {
-      // A long `DUMP` shows the key as of its start, and other clients write before it ends.
-      batch.begin(this.deadlineErrorMs === 0 ? PEXPIRETIME : PTTL, keys[index]);
-      batch.beginAgain(DUMP);
+      batch.begin(first, keys[index]);
+      batch.beginAgain(second);
     }
-    return this.#server.run(batch, { returnsLost: true });
+    const pipelines: unknown[] = [];
+    const replies = await this.#server.run(batch, { returnsLost: true, pipelines });
+    const rereads: Array<Promise<void>> = [];
+    for (let at = 0; at < replies.length; at += 2)
+      if (pipelines[at] !== pipelines[at + 1]) rereads.push(this.#reread(batch, at, replies));
+    await Promise.all(rereads);
+    if (first !== DUMP)
+      for (let at = 0; at < replies.length; at += 2)
+        [replies[at], replies[at + 1]] = [replies[at + 1], replies[at]];
+    return replies;
+  }
+
+  /** Repeats two requests that a retry has separated, as a transaction, if the server allows that. */
+  async #reread(batch: Batch, at: number, replies: Reply[]): Promise<void> {
+    const hasFailed = replies[at] instanceof ReplyError || replies[at + 1] instanceof ReplyError;
+    if (hasFailed || !this.#mayUseMulti) return;
+    try {
+      const both = await this.#server.runInOrder(batch.slice(at, 2));
+      if (both.length === 2 && !both.some((it) => it instanceof ReplyError))
+        replies.splice(at, 2, ...both);
+    } catch (error) {
+      if (!(error instanceof CachectlError) || error.code !== 'ERR_CACHECTL_AUTH') throw error;
+      this.#mayUseMulti = false;
+    }
   }
 
   /** A server closes the connection when the replies exceed its `client-output-buffer-limit`. */

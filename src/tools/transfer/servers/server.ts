@@ -47,6 +47,13 @@ export interface Endpoint {
   readonly databases?: DatabaseMap | undefined;
 }
 
+interface RunOptions {
+  /** Whether the caller retries after a lost connection. */
+  readonly returnsLost?: boolean;
+  /** Gets an element for each request, which is the same for those that were last sent together. */
+  readonly pipelines?: unknown[];
+}
+
 /** A cluster or a Sentinel gets this many timeouts to fail over. Redis Cluster needs about 20 s by default. */
 const FAILOVER_TIMEOUTS = 3;
 const NOT_SERVED = new ReplyError('CLUSTERDOWN Hash slot not served');
@@ -152,18 +159,14 @@ export class Server implements Disposable {
     return errorOf(this.name, reply);
   }
 
-  /**
-   * Runs a batch. Errors that concern a single key are returned as replies; others are thrown.
-   *
-   * @param options.returnsLost whether the caller retries after a lost connection
-   */
-  async run(batch: Batch, { returnsLost = false } = {}): Promise<Reply[]> {
+  /** Runs a batch. Errors that concern a single key are returned as replies; others are thrown. */
+  async run(batch: Batch, { returnsLost = false, pipelines }: RunOptions = {}): Promise<Reply[]> {
     const replies = new Array<Reply>(batch.count);
     for (let index = 0; index < replies.length; index++) replies[index] = NOT_SERVED;
     const retry = this.retry();
     for (let open = indexesBelow(batch.count); ;) {
       const sending = [...this.#route(batch, open, replies)].map(([node, indexes]) =>
-        this.#send(node, batch, indexes, replies),
+        this.#send(node, batch, indexes, replies, pipelines),
       );
       await Promise.all(sending);
       const failed: number[] = [];
@@ -467,12 +470,14 @@ export class Server implements Disposable {
     batch: Batch,
     indexes: readonly number[],
     replies: Reply[],
+    pipelines?: unknown[],
   ): Promise<void> {
     const { pace } = this.endpoint;
     const burst = pace?.burst ?? indexes.length;
     for (let at = 0; at < indexes.length; at += burst) {
       const part = burst >= indexes.length ? indexes : indexes.slice(at, at + burst);
       if (pace !== undefined) await pace.take(part.length);
+      if (pipelines !== undefined) for (const index of part) pipelines[index] = part;
       const error = await this.#use(node, batch.database, (link) =>
         this.#exchange(link, batch, part, replies),
       );
