@@ -56,6 +56,8 @@ export interface ProxyHook {
   isTurnOf(call: Call, command: Command): boolean;
   /** Whether to execute an authorized request locally. If not, the proxy handles the reply. */
   admits(call: Call, command: Command): boolean;
+  /** Called before a reply goes to a client whose batch has forwarded a write. */
+  answersWriter(session: Session): void;
   /** Called after the shard map changes. */
   mapChanged(): void;
   /** Whether key commands can be served. */

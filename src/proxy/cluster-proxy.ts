@@ -236,6 +236,10 @@ export class ClusterProxy implements ProxyHook {
     }
   }
 
+  answersWriter(session: Session): void {
+    this.#nears.answersWriter(session);
+  }
+
   /** Returns true if the command is to be executed or queued locally. */
   #admits(call: Call, command: Command): boolean {
     const { proxy: handling } = command;
@@ -262,6 +266,8 @@ export class ClusterProxy implements ProxyHook {
     if (handling === 'subscribe' || handling === 'tracking' || handling === 'monitor')
       return this.#feeds.isConnected(call, handling);
     if (isQueued) return this.#transactions.mayQueue(call, command);
+    const mayChangeString = command.isExec || (command.isWrite && !command.isBlocking);
+    if (mayChangeString) session.proxy.wroteAtMs ||= call.nowMs;
     if (handling === 'exec') return this.#transactions.exec(call, this.#nowUs());
     if (handling === 'unwatch') this.#ownLinks.unwatch(session);
     if (handling === 'local' || handling === 'select' || handling === 'functions') return true;

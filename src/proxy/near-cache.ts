@@ -2,7 +2,7 @@
  * Caches the values of one database's hottest keys. Nodes push the hot keys and invalidations.
  *
  * - Clients read their own writes: once a write through this proxy is sent, its slot is neither
- *   served from the cache nor filled for a while.
+ *   served from the cache nor filled for a while. If the write takes longer, its reply empties the cache.
  * - Other writes are seen after a short delay. If an invalidation is lost, a value is stale for at
  *   most `AGE_MS_MAX`.
  * - Identical reads are coalesced only within one turn of the event loop. A later read might follow
@@ -14,7 +14,7 @@ import type { ReplyReceiver } from './request.ts';
 
 const AGE_MS_MAX = 1000;
 /** How long a write blocks fills. Longer than the reply to an earlier read can take. */
-const BLOCKED_MS = 1000;
+export const BLOCKED_MS = 1000;
 /** The same for a write that is first held for its shard. */
 const HELD_MS = 5000;
 /** Reads per tick that keep a key cached. Its node sees few of them, so no longer calls it hot. */

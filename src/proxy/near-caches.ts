@@ -5,7 +5,7 @@ import { encodeRequest } from '../base/resp/index.ts';
 import { OutputBuffer } from '../base/runtime/index.ts';
 import type { KeySpace } from './key-space.ts';
 import { listIn, TRACKING, type KeySpaces } from './key-spaces.ts';
-import { NearCache } from './near-cache.ts';
+import { BLOCKED_MS, NearCache } from './near-cache.ts';
 import { READS, type ReplyReceiver } from './request.ts';
 
 /** Requests per tick that open a cache, and the quiet ticks after which it is closed. */
@@ -54,6 +54,12 @@ export class NearCaches {
   /** `FLUSHDB` and `FLUSHALL`. */
   wroteAll(nowMs: number, session: Session): void {
     for (const cache of this.#cachesOf(session)) cache.wroteAll(nowMs);
+  }
+
+  /** A write that was held up for long may have been overtaken by a fill. */
+  answersWriter(session: Session): void {
+    if (this.isUsed && this.#node.nowMs - session.proxy.wroteAtMs >= BLOCKED_MS)
+      for (const cache of this.#cachesOf(session)) cache.forgetAll();
   }
 
   #cachesOf({ namespace }: Session): NearCache[] {

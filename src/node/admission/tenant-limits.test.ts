@@ -25,7 +25,7 @@ const tolerant = (keyCount: string, head = ''): string[] => [
 
 const transaction = fc
   .tuple(
-    fc.constantFrom(['PING'], ['PUBLISH', 'channel', 'message']),
+    fc.constantFrom<string[]>(['PING'], ['PUBLISH', 'channel', 'message']),
     fc.oneof(
       fc.array(fc.constantFrom(...WRITES), { minLength: KEYS.length, maxLength: KEYS.length }),
       fc.constantFrom(...WRITES.map((write) => KEYS.map(() => write))),

@@ -18,6 +18,8 @@ export class ProxyState {
   askedSpace = 0;
   /** Undefined until its first write. */
   writes: AwaitedWrites | undefined;
+  /** When this batch forwarded its first write, on the wall clock; 0 if it has none. */
+  wroteAtMs = 0;
   /** The memory of its forwarded command that may block, until the reply. It counts as input. */
   blockedBytes = 0;
   /** Whether that command has been unanswered for long enough to count as blocked. */
@@ -31,6 +33,7 @@ export class ProxyState {
 
   /** Call when all replies have been sent. */
   endWait(): void {
+    this.wroteAtMs = 0;
     if (this.blockedBytes === 0) return;
     this.blockedTimer?.cancel();
     this.blockedBytes = 0;

@@ -25,6 +25,7 @@ export interface SessionHost extends StateHost {
     left(session: Session, error: SystemError | undefined): void;
   };
   readonly longReads: { drained(session: Session): void };
+  readonly proxyHook: { answersWriter(session: Session): void } | undefined;
   readonly blocked: BlockedClients<Session>;
   readonly watches: { end(session: Session): void };
   /** Refreshes the clock and checks the lease for the requests that follow. */

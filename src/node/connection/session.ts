@@ -337,6 +337,17 @@ export class Session extends SessionState implements ConnectionHandler {
     return this.blocked !== undefined || this.#hasYielded || this.isDestroyed || this.hasKept();
   }
 
+  override giveReply(
+    number: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    isWhole = true,
+  ): void {
+    if (this.proxy.wroteAtMs !== 0) this.#node.proxyHook?.answersWriter(this);
+    super.giveReply(number, bytes, start, end, isWhole);
+  }
+
   protected override repliesSent(): void {
     this.proxy.endWait();
     if (this.hasLostReply) this.close();
