@@ -41,32 +41,43 @@ test.each([
   expect(deadlines).toEqual([ttl.length === 0 ? 0 : 9_000_000]);
 });
 
-const FLIP = `for _, key in ipairs(KEYS) do
-  if redis.call('TTL', key) > 0 then redis.call('SET', key, 'permanent value')
-  else redis.call('SET', key, 'short', 'EX', 100) end
-end`;
-
-test.each([
-  ['a rate quota', 200, undefined],
-  ['its own rate', undefined, 100],
-])('a value and its TTL belong together under %s', async (_, maxQps, rate) => {
+/** Reads keys that a client keeps switching between two states, and returns the states that it saw. */
+async function readFlipped(limits: { maxQps?: number; rate?: number; pipeline?: number }) {
+  const { maxQps, rate, pipeline } = limits;
   const world = new NodeWorld();
-  const keys = Array.from({ length: 200 }, (_key, at) => `{k}${at}`);
-  const flip = ['EVAL', FLIP, `${keys.length}`, ...keys];
-  world.mainClient.ask(flip);
+  const keys = Array.from({ length: 200 }, (_, at) => `{k}${at}`);
+  const writes = [
+    ['MSETEX', `${keys.length}`, ...keys.flatMap((key) => [key, 'short']), 'EX', '100'],
+    ['MSET', ...keys.flatMap((key) => [key, 'permanent value'])],
+  ];
+  world.mainClient.ask(writes[1]);
   using server = await serverOf(world, rate);
   if (maxQps !== undefined) world.pushTenants(2, [tenantOf('default', 0, { maxQps })]);
+  if (pipeline !== undefined) {
+    const rules = { 'max-pipeline': { mode: 'enforce', value: `${pipeline}` } } as const;
+    world.leader.push('guardrails', { records: [{ tenant: 'default', rules }] });
+  }
   const states = new Set<string>();
   let left = keys.length;
+  const reader = new KeyReader(server);
   const names = keys.map((key) => Buffer.from(key));
-  const reading = new KeyReader(server).read(0, names, (_index, entry): undefined => {
+  const reading = reader.read(0, names, (_, entry): undefined => {
     left--;
     states.add(`${entry?.size} ${entry?.deadlineMs !== 0}`);
   });
   for (let rounds = 0; left > 0 && rounds < 2000; rounds++) {
-    world.request(...flip);
-    await world.pass(23);
+    world.request(...writes[rounds % 2]);
+    await world.pass(7 + (rounds % 5));
   }
   await world.settled(reading);
-  expect(states.size).toBe(2);
+  return { states: states.size, hasReadApart: reader.hasReadApart };
+}
+
+test.each([{ maxQps: 400 }, { rate: 220 }, { pipeline: 3 }])(
+  'a value and its TTL belong together under the limit %j',
+  async (limits) => expect(await readFlipped(limits)).toEqual({ states: 2, hasReadApart: false }),
+);
+
+test('it is noted if no transaction can read them together', async () => {
+  expect((await readFlipped({ pipeline: 1 })).hasReadApart).toBe(true);
 });

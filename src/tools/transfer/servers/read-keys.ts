@@ -5,7 +5,7 @@ import { ReplyError, type Reply } from '../../../base/resp/index.ts';
 import { withView } from '../../../base/runtime/index.ts';
 import { Batch } from './batch.ts';
 import { bytesOf, LOST } from './link.ts';
-import { isUnavailableCommand, type Retry } from './retry.ts';
+import { isTransient, isUnavailableCommand, type Retry } from './retry.ts';
 import type { Server } from './server.ts';
 
 const USAGE = Batch.head('MEMORY USAGE', 2);
@@ -22,6 +22,7 @@ const BATCHES_IN_BUDGET = 4;
 const ASSUMED_BYTES = 256 * 1024;
 /** The maximum error of an expiry time that is computed from a TTL. */
 const DEADLINE_ERROR_MS = 2000;
+const GUARDED_ATTEMPTS_MAX = 10;
 const TOO_LARGE =
   'too large to read without evicting keys (raise maxmemory, or pass --allow-eviction)';
 
@@ -36,6 +37,8 @@ export class KeyReader {
   readonly deadlineErrorMs: number;
   /** False once the server has refused `MEMORY USAGE`. */
   canMeasure = true;
+  /** Whether a key's value and TTL may be from different moments. */
+  hasReadApart = false;
   readonly #server: Server;
   #assumedBytes = ASSUMED_BYTES;
   #mayUseMulti = true;
@@ -149,10 +152,14 @@ export class KeyReader {
     }
     const pipelines: unknown[] = [];
     const replies = await this.#server.run(batch, { returnsLost: true, pipelines });
-    const rereads: Array<Promise<void>> = [];
-    for (let at = 0; at < replies.length; at += 2)
-      if (pipelines[at] !== pipelines[at + 1]) rereads.push(this.#reread(batch, at, replies));
-    await Promise.all(rereads);
+    // One at a time, or they would compete for the quota that has separated them.
+    for (let at = 0; at < replies.length; at += 2) {
+      const hasFailed = replies[at] instanceof ReplyError || replies[at + 1] instanceof ReplyError;
+      if (hasFailed || pipelines[at] === pipelines[at + 1]) continue;
+      const both = await this.#reread(batch.slice(at, 2));
+      if (both === undefined) this.hasReadApart = true;
+      else replies.splice(at, 2, ...both);
+    }
     if (first !== DUMP)
       for (let at = 0; at < replies.length; at += 2)
         [replies[at], replies[at + 1]] = [replies[at + 1], replies[at]];
@@ -160,16 +167,21 @@ export class KeyReader {
   }
 
   /** Repeats two requests that a retry has separated, as a transaction, if the server allows that. */
-  async #reread(batch: Batch, at: number, replies: Reply[]): Promise<void> {
-    const hasFailed = replies[at] instanceof ReplyError || replies[at + 1] instanceof ReplyError;
-    if (hasFailed || !this.#mayUseMulti) return;
-    try {
-      const both = await this.#server.runInOrder(batch.slice(at, 2));
-      if (both.length === 2 && !both.some((it) => it instanceof ReplyError))
-        replies.splice(at, 2, ...both);
-    } catch (error) {
-      if (!(error instanceof CachectlError) || error.code !== 'ERR_CACHECTL_AUTH') throw error;
-      this.#mayUseMulti = false;
+  async #reread(pair: Batch): Promise<Reply[] | undefined> {
+    const retry = this.#server.retry();
+    for (let attempt = 1; ; attempt++) {
+      if (!this.#mayUseMulti) return undefined;
+      const replies = await this.#server.runInOrder(pair).catch((error: unknown) => {
+        if (!(error instanceof CachectlError) || error.code !== 'ERR_CACHECTL_AUTH') throw error;
+        this.#mayUseMulti = false;
+        return undefined;
+      });
+      const error = replies?.find((it) => it instanceof ReplyError);
+      if (error === undefined) return replies;
+      if (error.code !== 'GUARD' || !isTransient(error)) return undefined;
+      // Other batches on its connection count toward `max-pipeline` too.
+      if (attempt < GUARDED_ATTEMPTS_MAX) await retry.after(error);
+      else this.#mayUseMulti = false;
     }
   }
 

@@ -210,7 +210,7 @@ export class Server implements Disposable {
       encodeRequest(link.out, ['EXEC']);
       return link.exchange(batch.count + 2);
     };
-    for (const retry = this.retry(); ; await this.refresh()) {
+    for (const retry = this.retry(); ;) {
       await this.endpoint.pace?.take(batch.count);
       const node = this.ownerOf(batch.slotAt(0));
       const sent = node === undefined ? NOT_SERVED : await this.#use(node, batch.database, send);
@@ -221,6 +221,7 @@ export class Server implements Disposable {
       if (isFatal(error)) throw this.errorOf(error);
       if (!isTransient(error) || ['ASK', 'GUARD'].includes(error.code)) return [error];
       await retry.after(error);
+      if (!isOverRate(error)) await this.refresh();
     }
   }
 

@@ -275,6 +275,11 @@ export class ServerSource implements Source {
       return sink.backPressure();
     };
     await this.#reader.read(database, keys, visit, averageBytes);
+    if (this.#reader.hasReadApart) {
+      this.#tally.warnings.add(
+        `${this.name} has refused a transaction, so the TTL of some keys was read apart from their value. It can be wrong if the key was replaced in between`,
+      );
+    }
     if (this.#reader.canMeasure) return;
     this.#tally.warnings.add(
       `${this.name} refuses MEMORY USAGE, so only a few keys are read at a time`,
