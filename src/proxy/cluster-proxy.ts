@@ -369,7 +369,7 @@ export class ClusterProxy implements ProxyHook {
     const number = this.#spaces.expectReply(session, link?.isFull !== false, sizeOf(call));
     if (number === undefined) return;
     space.requests++;
-    if (effect !== READS) this.#wrote(call, slot, link === undefined);
+    if (effect !== READS) this.#wrote(call, slot);
     const isPlain = !session.isTracking && scripts === undefined;
     const receiver = isPlain
       ? receiverFor(session)
@@ -389,9 +389,9 @@ export class ClusterProxy implements ProxyHook {
   }
 
   /** Invalidates the near cache for a slot that is being written. */
-  #wrote({ session, nowMs }: Call, slot: number, isHeld = false): void {
+  #wrote({ session, nowMs }: Call, slot: number): void {
     const near = this.#nears.of(session);
-    if (near?.concerns(slot) === true) near.wrote(slot, nowMs, isHeld);
+    if (near?.concerns(slot) === true) near.wrote(slot, nowMs);
   }
 
   /** The reply taker for a request that needs scripts, or whose client tracks its reads. */
@@ -419,7 +419,7 @@ export class ClusterProxy implements ProxyHook {
     const parts = partsOf(call, command, shardBySlot);
     if (command.isWrite && this.#nears.of(session) !== undefined) {
       const keys = command.keysOf(call);
-      for (let key = 0; key < keys.count; key++) this.#wrote(call, call.slotOf(keys.at(key)), true);
+      for (let key = 0; key < keys.count; key++) this.#wrote(call, call.slotOf(keys.at(key)));
     }
     if (parts.size === 1) {
       this.#send(call, command, call.slotOf(1));

@@ -91,16 +91,9 @@ export class KeylessCommands {
     }
   }
 
-  /** The near cache can fill again while the write is held. */
   #writeAll(call: Call, command: Command): void {
-    const { session } = call;
-    const { node, fanOuts, nears } = this.#parts;
-    nears.wroteAll(call.nowMs, session);
-    fanOuts.askAll(call, command, {
-      onSuccess: (done) => {
-        nears.wroteAll(node.nowMs, session);
-        done();
-      },
-    });
+    const { fanOuts, nears } = this.#parts;
+    nears.wroteAll(call.nowMs, call.session);
+    fanOuts.askAll(call, command);
   }
 }

@@ -13,10 +13,8 @@ import type { Call } from '../node/index.ts';
 import type { ReplyReceiver } from './request.ts';
 
 const AGE_MS_MAX = 1000;
-/** How long a write blocks fills. Longer than the reply to an earlier read can take. */
+/** How long a write blocks fills. One that takes longer empties the cache when it is answered. */
 export const BLOCKED_MS = 1000;
-/** The same for a write that is first held for its shard. */
-const HELD_MS = 5000;
 /** Reads per tick that keep a key cached. Its node sees few of them, so no longer calls it hot. */
 const BUSY_READS = 50;
 const VALUE_BYTES_MAX = 64 * 1024;
@@ -209,10 +207,9 @@ export class NearCache {
     if (this.#reads.size > 0) this.#reads.clear();
   }
 
-  /** @param isHeld whether the write may be held before it is sent */
-  wrote(slot: number, nowMs: number, isHeld = false): void {
+  wrote(slot: number, nowMs: number): void {
     this.#reads.clear();
-    this.#blockedMs[slot] = nowMs + (isHeld ? HELD_MS : BLOCKED_MS);
+    this.#blockedMs[slot] = nowMs + BLOCKED_MS;
     for (const key of this.#keys.values()) if (key.slot === slot) this.#drop(key);
   }
 

@@ -43,12 +43,9 @@ export class NearCaches {
     return this.#nears.size > 0;
   }
 
-  /**
-   * For a write that may name another database, as `COPY` and a transaction can. It may be held.
-   */
+  /** For a write that may name another database, as `COPY` and a transaction can. */
   wroteInAnyDatabase(slot: number, nowMs: number, session: Session): void {
-    for (const cache of this.#cachesOf(session))
-      if (cache.concerns(slot)) cache.wrote(slot, nowMs, true);
+    for (const cache of this.#cachesOf(session)) if (cache.concerns(slot)) cache.wrote(slot, nowMs);
   }
 
   /** `FLUSHDB` and `FLUSHALL`. */

@@ -22,6 +22,7 @@ const BATCHES_IN_BUDGET = 4;
 const ASSUMED_BYTES = 256 * 1024;
 /** The maximum error of an expiry time that is computed from a TTL. */
 const DEADLINE_ERROR_MS = 2000;
+/** After this many refusals by `max-pipeline`, the limit is taken to be too low for a transaction. */
 const GUARDED_ATTEMPTS_MAX = 10;
 const TOO_LARGE =
   'too large to read without evicting keys (raise maxmemory, or pass --allow-eviction)';
@@ -40,6 +41,8 @@ export class KeyReader {
   /** Whether a key's value and TTL may be from different moments. */
   hasReadApart = false;
   readonly #server: Server;
+  /** What is asked for each key, in order. */
+  readonly #requests: readonly Uint8Array[];
   #assumedBytes = ASSUMED_BYTES;
   #mayUseMulti = true;
 
@@ -47,6 +50,9 @@ export class KeyReader {
     this.#server = server;
     const isExact = Number.parseInt(server.info.get('redis_version') ?? '', 10) >= 7;
     this.deadlineErrorMs = isExact ? 0 : DEADLINE_ERROR_MS;
+    // A long `DUMP` of cachectl shows the key as of its start, and other clients write before it ends.
+    // A `PTTL` counts from its reply, so it goes last.
+    this.#requests = isExact ? [PEXPIRETIME, DUMP] : [DUMP, PTTL];
   }
 
   /**
@@ -96,9 +102,13 @@ export class KeyReader {
       if (!this.canMeasure) {
         this.#assumedBytes = Math.max(ASSUMED_BYTES, ...replies.map((it) => bytesOf(it).length));
       }
+      const dumpAt = this.#requests.indexOf(DUMP);
       for (let at = 0; at < indexes.length; at++) {
         entry.key.set(keys[indexes[at]]);
-        const waiting = visit(indexes[at], this.#fill(entry, replies[2 * at], replies[2 * at + 1]));
+        const waiting = visit(
+          indexes[at],
+          this.#fill(entry, replies[2 * at + dumpAt], replies[2 * at + 1 - dumpAt]),
+        );
         if (waiting !== undefined) await waiting;
       }
     }
@@ -136,15 +146,13 @@ export class KeyReader {
     return { indexes: open.splice(0, count), bytes };
   }
 
-  /** Returns two replies for each key: its value and its expiry. */
+  /** Returns two replies for each key: those of `#requests`. */
   async #dump(
     database: number,
     keys: readonly Buffer[],
     indexes: readonly number[],
   ): Promise<Reply[]> {
-    // A long `DUMP` of cachectl shows the key as of its start, and other clients write before it ends.
-    // A `PTTL` counts from its reply, so it goes last.
-    const [first, second] = this.deadlineErrorMs === 0 ? [PEXPIRETIME, DUMP] : [DUMP, PTTL];
+    const [first, second] = this.#requests;
     const batch = new Batch(database, indexes.length * 96);
     for (const index of indexes) {
       batch.begin(first, keys[index]);
@@ -160,9 +168,6 @@ export class KeyReader {
       if (both === undefined) this.hasReadApart = true;
       else replies.splice(at, 2, ...both);
     }
-    if (first !== DUMP)
-      for (let at = 0; at < replies.length; at += 2)
-        [replies[at], replies[at + 1]] = [replies[at + 1], replies[at]];
     return replies;
   }
 
@@ -177,7 +182,7 @@ export class KeyReader {
         return undefined;
       });
       const error = replies?.find((it) => it instanceof ReplyError);
-      if (error === undefined) return replies;
+      if (error === undefined) return replies?.length === pair.count ? replies : undefined;
       if (error.code !== 'GUARD' || !isTransient(error)) return undefined;
       // Other batches on its connection count toward `max-pipeline` too.
       if (attempt < GUARDED_ATTEMPTS_MAX) await retry.after(error);
