@@ -121,6 +121,7 @@ export class QuotaDivision<Id> {
       left -= first;
     }
     const wants = demands
+      .toSorted((a, b) => (a.background ?? 0) - (b.background ?? 0))
       .map(({ node }) => ({ node, want: Math.ceil(this.#grant(node).demand) }))
       .sort((a, b) => a.want - b.want);
     // In ascending order of demand, each gets its demand or an equal part of the remainder.
@@ -156,6 +157,7 @@ export class QuotaDivision<Id> {
       targets.set(node, (targets.get(node) ?? 0) + more);
       left -= more;
     }
+    // Rounding can leave all of a small limit. It goes to the most demand, or else to background work.
     const last = wants.at(-1);
     if (last !== undefined) targets.set(last.node, (targets.get(last.node) ?? 0) + left);
     return targets;

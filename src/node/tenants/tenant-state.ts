@@ -445,7 +445,8 @@ export class TenantState {
     this.#demandRate.sample(this.#demand, nowUs);
     this.#bytesRate.sample(this.bytesMoved - this.background.bytes, nowUs);
     this.cpuQuota?.sample(nowUs);
-    this.background.sample(nowUs, this.#bytesAllowed?.spareDebt(nowUs) ?? 0);
+    const owed = (bucket?: TokenBucket): number => bucket?.spareDebt(nowUs) ?? 0;
+    this.background.sample(nowUs, owed(this.#bytesAllowed), owed(this.#operationsAllowed));
   }
 
   /** Reported as demand, so that the node keeps a share to repay it with. */

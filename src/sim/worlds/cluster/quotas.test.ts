@@ -74,6 +74,19 @@ class QuotaWorld extends AdminWorld {
     return count([client], 'v') / seconds / QPS;
   }
 
+  /** The number of a transfer's reads at the member that pass, if it waits as long as each refusal asks. */
+  readPatiently(member: string, seconds: number): number {
+    const [client] = this.pool(member, 1);
+    client.ask(['CLIENT', 'SETINFO', 'LIB-NAME', BACKGROUND_LIBRARY]);
+    let served = 0;
+    for (const untilMs = this.nowMs + seconds * 1000; this.nowMs < untilMs;) {
+      const refusal = /retry-after-ms=(\d+)/.exec(client.ask(['GET', this.#keyAt(member)]));
+      if (refusal === null) served++;
+      else this.run(Number(refusal[1]));
+    }
+    return served;
+  }
+
   /** Writes in pipelines, and repeats the refused writes, as an import does. Returns their rate. */
   restore(members: readonly string[], writes: number): number {
     const writers = members.map((member) => {
@@ -143,6 +156,12 @@ test.each([1, 3])('an import at %i nodes gets most of a small bandwidth quota', 
 
 const evenly = (members: readonly string[], part: number): Record<string, number> =>
   Object.fromEntries(members.map((member) => [member, part / members.length]));
+
+test.each([1, 2])('a transfer at any member gets a quota of %i requests a second', (maxQps) => {
+  const world = new QuotaWorld(1, { maxQps });
+  for (const member of world.members)
+    expect(world.readPatiently(member, 12) / 12 / maxQps, member).toBeGreaterThan(0.65);
+});
 
 describe.each(RATES)('a quota of %s', (quota, quotas) => {
   test.each(sampled([2, 1, 3], 3))('rejects nothing at low load, with %i proxies', (proxies) => {
