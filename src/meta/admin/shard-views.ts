@@ -17,7 +17,7 @@ import {
   type Shard,
 } from '../../model/index.ts';
 import type { Draft, Stored } from '../change/index.ts';
-import { isReporting, isStale } from '../fleet/index.ts';
+import { isReporting, isStale, isUnconfirmed } from '../fleet/index.ts';
 import type { Reading } from './handlers.ts';
 import type { CopyView, MoveView, ShardView } from './views.ts';
 
@@ -100,7 +100,10 @@ function copyView(context: Reading, shard: Shard, node: NodeId, nodes: Nodes): C
   const report = context.fleet.copyOf(node, shard.id);
   const role = roleOf(shard, node) ?? 'learner';
   const isAlive = context.fleet.mayHoldLease(node);
-  const isBehind = role !== 'primary' && isAlive && isStale(context.fleet, shard, node);
+  const isBehind =
+    role !== 'primary' &&
+    isAlive &&
+    (isStale(context.fleet, shard, node) || isUnconfirmed(context.fleet, shard, node));
   return {
     node,
     name: nodes.get(node)?.name ?? node,

@@ -10,7 +10,14 @@
  */
 export { Answers } from './answers.ts';
 export { ClusterState } from './cluster-state.ts';
-export { brokenLinks, isReporting, isStale, refusals, unwritableShards } from './data-path.ts';
+export {
+  brokenLinks,
+  isReporting,
+  isStale,
+  isUnconfirmed,
+  refusals,
+  unwritableShards,
+} from './data-path.ts';
 export { type Fleet, FleetWatch, trackFirstSeen, type Member, unheardFleet } from './fleet.ts';
 export { HotKeyReports } from './hot-key-reports.ts';
 export { longestLease } from './longest-lease.ts';

@@ -114,6 +114,20 @@ describe('a cut between a primary and its replica', () => {
   });
 });
 
+test('a replica that returns makes no shard healthy before its primary has confirmed it', () => {
+  const cluster = new ScriptedCluster({ ack: 'quorum', nodes: ['n1', 'n2'], shards: 1 });
+  const [primary, replica] = [cluster.nodeOf(KEY), cluster.nodeOf(KEY, 'replica')];
+  cluster.process(replica).pause();
+  cluster.connect(primary, ['SET', KEY, 'v']);
+  cluster.run(3000);
+  cluster.process(replica).resume();
+  const healPrimary = cluster.cutOff(primary, META_PEERS);
+  for (let tick = 0; tick < 30; tick++, cluster.run(20))
+    expect(statusOf(cluster).health).toBe('degraded');
+  healPrimary();
+  untilHealthy(cluster);
+});
+
 test('status reports a node that a proxy cannot reach, and the failed requests', () => {
   const cluster = new ScriptedCluster();
   const primary = cluster.nodeOf(KEY);
