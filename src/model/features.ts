@@ -85,6 +85,8 @@ const INTRODUCED_IN = Object.freeze({
   shutdownNotices: 4,
   /** A shard records that it has had more replicas than configured: see `replicasPeak`. */
   replicaPeaks: 4,
+  /** A node tells a proxy that its connection waits for a namespace's lock. */
+  lockWaits: 4,
 });
 
 /** The first version that has the feature. */

@@ -206,7 +206,7 @@ export const busyCallSchema = z.strictObject({ id: nodeIdSchema, forMs: count })
 /** The lease is renewed by the answer itself; an error instead of it renews nothing. */
 export const heartbeatAnswerSchema = z.strictObject({
   mapEpoch: epochSchema,
-  /** The nodes that are busy, with the time that they have left. Absent: none. */
+  /** The nodes that are busy, with the time that they have left; 0 if they are not blocked. Absent: none. */
   busy: z.array(busyCallSchema).optional(),
   /** The lease length minus the margin. Default: as in the registration reply. */
   leaseMs: count.optional(),

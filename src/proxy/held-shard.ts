@@ -62,7 +62,7 @@ export class HoldCounts {
 
 export class HeldShard {
   readonly #counts: HoldCounts;
-  readonly #sinceBusyUs: () => number;
+  readonly #sinceBlockedUs: () => number;
   /** Requests that were sent and returned, in order. They precede the others. */
   readonly #sentBack: Request[] = [];
   readonly #others: Request[] = [];
@@ -76,11 +76,10 @@ export class HeldShard {
   from: UpstreamLink | undefined;
 
   /**
-   * @param sinceBusyUs how long ago the shard's primary was last inside a long script or
-   * transaction
+   * @param sinceBlockedUs how long ago the shard's primary was last blocked by its own work
    */
-  constructor(counts: HoldCounts, sinceBusyUs: () => number) {
-    this.#sinceBusyUs = sinceBusyUs;
+  constructor(counts: HoldCounts, sinceBlockedUs: () => number) {
+    this.#sinceBlockedUs = sinceBlockedUs;
     this.#counts = counts;
   }
 
@@ -99,7 +98,7 @@ export class HeldShard {
    */
   expire(nowUs: number, longHoldMs: number, onLate: (request: Request) => void): void {
     const holdUs = this.#counts.holdMs() * 1000;
-    if (this.#sinceBusyUs() <= holdUs) return;
+    if (this.#sinceBlockedUs() <= holdUs) return;
     const isLate = ({ sinceUs }: Request): boolean => nowUs - sinceUs > holdUs;
     const mayStay = ({ sinceUs, receiver }: Request): boolean =>
       nowUs - sinceUs <= longHoldMs * 1000 && clientsOf(receiver).some(isConnected);

@@ -176,7 +176,10 @@ export class KeySpaces {
       carry: routing.endpoints.greetingTo(node, space, version, options),
     });
     const { way, carry } = current();
-    const sinceBusyUs = (): number => busyNodes.sinceBusyUs(node.id);
+    const sinceBusyUs = (): number =>
+      hasFeature(this.#cluster().featureVersion, 'lockWaits')
+        ? busyNodes.sinceBlockedUs(node.id)
+        : busyNodes.sinceBusyUs(node.id);
     return { way, greeting: [carry], current, sinceBusyUs };
   }
 

@@ -52,9 +52,7 @@ export interface Destination {
    * and the proof of membership changes with the certificate and the feature version.
    */
   readonly current?: () => Approach;
-  /**
-   * How long ago the node was last inside a long script or transaction: no timeout runs during one.
-   */
+  /** How long ago the node was last too busy to answer: no timeout runs meanwhile. */
   readonly sinceBusyUs: () => number;
   /** Receives the node's pushes. */
   readonly onPush?: (push: Uint8Array) => void;

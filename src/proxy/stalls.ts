@@ -10,8 +10,8 @@
  * - those of other clients at once, on the spare connection, which replaces the stalled one;
  * - those of the slow command's client after its reply, so that each client's order is kept.
  *
- * A node that answers `OK` is waiting for replicas, and ends that wait itself. The connection stays
- * in use, and does not count as silent.
+ * A node that answers `OK` is waiting for replicas or for a namespace's lock, and ends that wait itself.
+ * The connection stays in use, and does not count as silent.
  */
 import { REPLIES } from '../base/resp/index.ts';
 import { CARRY_DETACH } from '../node/index.ts';

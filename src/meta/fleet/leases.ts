@@ -107,7 +107,7 @@ export class Leases {
   /** Since when only its starvation has kept it from declaring some node dead. */
   #undecidedSinceUs: number | undefined;
   /** Nodes that have announced a long script or transaction since their last heartbeat. */
-  readonly #busyUntilUs = new Map<NodeId, number>();
+  readonly #busy = new Map<NodeId, { readonly untilUs: number; readonly isBlocked: boolean }>();
   readonly #lags = new MachineLags();
 
   /** @param leaderlessSinceUs no earlier leader answered a heartbeat sent after this */
@@ -177,7 +177,7 @@ export class Leases {
     // Time spent finding a new leader is not lag, so use the lag that the node reports.
     if (isAwaited(life))
       this.#lags.note(life.machine, nowUs - (heartbeat.heldUpMs ?? 0) * 1000, nowUs);
-    if (!this.#busyUntilUs.delete(heartbeat.id)) this.#noteSilence(life, nowUs);
+    if (!this.#busy.delete(heartbeat.id)) this.#noteSilence(life, nowUs);
     life.heardAtUs = nowUs;
     life.isDisconnected = false;
     life.mayHaveLeft = false;
@@ -194,14 +194,14 @@ export class Leases {
     if (life === undefined || life.isDead) return;
     // A node that had no CPU sends a notice from the first script that it runs afterwards.
     this.#noteSilence(life, nowUs);
-    this.#busyUntilUs.set(id, nowUs + forMs * 1000 + this.#heldUs());
+    this.#busy.set(id, { untilUs: nowUs + forMs * 1000 + this.#heldUs(), isBlocked: forMs > 0 });
   }
 
-  /** The busy nodes, each with its remaining wait. */
+  /** The busy nodes, each with its remaining wait: 0 for one that only delays some replies. */
   busyNodes(nowUs: number): BusyCall[] {
-    return Array.from(this.#busyUntilUs, ([id, untilUs]) => ({
+    return Array.from(this.#busy, ([id, { untilUs, isBlocked }]) => ({
       id,
-      forMs: Math.max(0, Math.ceil((untilUs - nowUs) / 1000)),
+      forMs: isBlocked ? Math.max(1, Math.ceil((untilUs - nowUs) / 1000)) : 0,
     }));
   }
 
@@ -211,7 +211,7 @@ export class Leases {
    */
   disconnected(node: NodeId, nowUs: number): void {
     this.#detectStall(nowUs);
-    this.#busyUntilUs.delete(node);
+    this.#busy.delete(node);
     const life = this.#lives.get(node);
     if (life === undefined) return;
     const lags = nowUs - this.#onTimeAtUs >= this.#times.heartbeatMs * 1000;
@@ -227,7 +227,7 @@ export class Leases {
       const silentUs = nowUs - (life.heardAtUs ?? life.sinceUs);
       const isSuspect = isAwaited(life)
         ? silentUs >= ARRIVAL_US
-        : silentUs > this.#lateUs() && (life.adaptiveUs > 0 || this.#busyUntilUs.has(node));
+        : silentUs > this.#lateUs() && (life.adaptiveUs > 0 || this.#busy.has(node));
       if (isSuspect || life.mayHaveLeft) suspects.push(node);
     }
     return suspects;
@@ -259,7 +259,7 @@ export class Leases {
       const isLeaving = life.isDisconnected || life.mayHaveLeft || life.isExpiring;
       if (isLeaving || (life.heardAtUs ?? -Infinity) < sinceUs) return false;
     }
-    return this.#busyUntilUs.size === 0;
+    return this.#busy.size === 0;
   }
 
   /** Notes a registration attempt. A new process under a known name suggests the old one ended. */
@@ -267,7 +267,7 @@ export class Leases {
     const life = this.#lives.get(node);
     if (life === undefined || life.bootId === bootId) return;
     life.isDisconnected = true;
-    this.#busyUntilUs.delete(node);
+    this.#busy.delete(node);
   }
 
   /** The node has begun its graceful shutdown. It keeps serving until it has left. */
@@ -320,13 +320,13 @@ export class Leases {
     if (this.#isCatchingUp(nowUs)) return;
     // If most nodes have not reported, they are more likely late than dead.
     const leastUs = this.#areMostUnheard() ? this.#rules.adaptiveUs(localLagUs, Infinity) : 0;
-    for (const [node, untilUs] of this.#busyUntilUs) {
-      if (nowUs >= untilUs || !this.isAlive(node)) this.#busyUntilUs.delete(node);
+    for (const [node, { untilUs }] of this.#busy) {
+      if (nowUs >= untilUs || !this.isAlive(node)) this.#busy.delete(node);
     }
     const isBlind = nowUs < this.#starvedAtUs + this.#heldUs();
     let isUndecided = false;
     for (const [node, life] of this.#lives) {
-      if (this.#busyUntilUs.has(node) && !life.isExpiring && !isCutOff(life)) continue;
+      if (this.#busy.has(node) && !life.isExpiring && !isCutOff(life)) continue;
       const waitUs = isCutOff(life) ? 0 : Math.max(leastUs, life.adaptiveUs);
       if (life.isDead || nowUs < this.#untilUs(life) + waitUs) continue;
       invariant(isAwaited(life) || nowUs >= life.untilUs, 'a node is found dead within its lease');

@@ -11,6 +11,15 @@ import type { Runtime } from '../../base/runtime/index.ts';
 const OVERDUE_US = 1.2 * LEASE_TIMES.heartbeatMs * 1000;
 /** A fifth of the speed at which a replica applies small elements. */
 const FRAME_BYTES_A_MS = 2000;
+/** A shorter wait for suspended work needs no notice: all timeouts are at least twice as long. */
+const DELAYED_US = 500_000;
+
+/** The reasons for which suspended work blocks a client. */
+export const WAITS_FOR_WORK = ['namespace', 'steps', 'memory'] as const;
+
+interface Waiter {
+  readonly bytesSent: number;
+}
 
 export class BusyNotice {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
@@ -21,6 +30,8 @@ export class BusyNotice {
   /** The advance notice that is in force, and the one that frames have needed since the last heartbeat. */
   #givenMs = 0;
   #neededMs = 0;
+  /** As of the last heartbeat: what each waiter had been sent, and since when. */
+  #waits = new Map<Waiter, Waiter & { readonly sinceUs: number }>();
 
   constructor(
     runtime: Pick<Runtime, 'clock' | 'timers' | 'network'>,
@@ -34,13 +45,24 @@ export class BusyNotice {
   /**
    * Call while a heartbeat is being made. A notice then shares its write.
    *
-   * @param isSuspended whether work is. A notice of 0 ms delays no failover, but makes proxies and
-   *   forwarders keep waiting for its namespace's replies.
+   * @param waiters the connections of proxies and other nodes that wait for suspended work. Once one has
+   *   been silent for long, a notice of 0 ms keeps its requests from being given up. It delays no failover.
    */
-  heartbeatSent(isSuspended: boolean): void {
-    this.#dueAtUs = this.#repeatAtUs = this.#runtime.clock.monotonicUs() + OVERDUE_US;
+  heartbeatSent(waiters: readonly Waiter[]): void {
+    const nowUs = this.#runtime.clock.monotonicUs();
+    this.#dueAtUs = this.#repeatAtUs = nowUs + OVERDUE_US;
     [this.#givenMs, this.#neededMs] = [this.#neededMs, 0];
-    if (isSuspended || this.#givenMs > 0) this.#runtime.timers.defer(() => this.#report(0));
+    const before = this.#waits;
+    this.#waits = new Map();
+    for (const waiter of waiters) {
+      const [{ bytesSent }, known] = [waiter, before.get(waiter)];
+      this.#waits.set(
+        waiter,
+        known?.bytesSent === bytesSent ? known : { bytesSent, sinceUs: nowUs },
+      );
+    }
+    const isDelaying = [...this.#waits.values()].some((it) => nowUs - it.sinceUs >= DELAYED_US);
+    if (isDelaying || this.#givenMs > 0) this.#runtime.timers.defer(() => this.#report(0));
   }
 
   /** For work that ends within `limitMs`, so that one notice is enough. */

@@ -38,7 +38,7 @@ import {
 import { Shedding, Tenants } from '../tenants/index.ts';
 import { Outage } from '../outage/index.ts';
 import { BusyNodes } from '../routing/busy-nodes.ts';
-import { BusyNotice } from './busy-notice.ts';
+import { BusyNotice, WAITS_FOR_WORK } from './busy-notice.ts';
 import { topologyFor } from '../routing/client-topology.ts';
 import type { ClusterHost } from './cluster-host.ts';
 import { factsAsTheyAre, type ClusterOptions } from './cluster-options.ts';
@@ -426,7 +426,9 @@ export class Cluster {
   }
 
   report(): NodeReport {
-    this.busyNotice.heartbeatSent(this.#node.suspensions.isUsed);
+    const { suspensions, blocked } = this.#node;
+    const waiting = suspensions.isUsed ? WAITS_FOR_WORK.flatMap((it) => blocked.of(it)) : [];
+    this.busyNotice.heartbeatSent(waiting.filter(({ origin }) => origin.kind !== 'client'));
     const absent = this.#roles.promises?.absences.report();
     const extras = { ...this.#node.functions.report, ...this.dataPath.report() };
     const report = { ...this.#report.next(this.featureVersion), ...extras, ...absent };

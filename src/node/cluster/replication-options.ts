@@ -61,7 +61,7 @@ export function replicationOptionsOf(
     areHome: (slotFirst, slotLast) => tenants.areHome(slotFirst, slotLast),
     nowUs: () => cluster.nowUs,
     hasLease: () => cluster.isOpenNow(),
-    sinceBusyUs: (id) => cluster.busyNodes.sinceBusyUs(id),
+    sinceBlockedUs: (id) => cluster.busyNodes.sinceBlockedUs(id),
     frameContinues: (bytes, isBlocking) => cluster.busyNotice.frameContinues(bytes, isBlocking),
     promise: (...request) => cluster.promise(...request),
     standIn: (call) => cluster.outage.answer(call),

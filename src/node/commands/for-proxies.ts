@@ -14,8 +14,9 @@ function detach(call: Call, node: NodeParts): void {
   const session = node.sessions.get(Number(call.text(1)));
   const reason = session?.blocked?.reason;
   const isStalled = reason === 'steps' || reason === 'memory' || session?.isDetached === true;
-  if (session?.origin.kind === 'proxy' && isStalled) writeInteger(call.out, session.detach());
-  else if (session?.origin.kind === 'proxy' && session.noted.awaitsAck) call.ok();
+  if (session?.origin.kind !== 'proxy') call.null();
+  else if (isStalled) writeInteger(call.out, session.detach());
+  else if (reason === 'namespace' || session.noted.awaitsAck) call.ok();
   else call.null();
 }
 
@@ -68,7 +69,7 @@ export const PROXY_COMMANDS: readonly NodeCommand[] = [
       name: CARRY_DETACH,
       arity: 2,
       summary:
-        'For proxies: stops reading a connection that a slow command stalls, and returns how many requests were read. OK: it waits for replicas.',
+        'For proxies: stops reading a connection that a slow command stalls, and returns how many requests were read. OK: it waits for replicas or a lock.',
       syntax: 'client-id',
       complexity: 'O(1)',
     },

@@ -39,8 +39,8 @@ export interface FollowerHost {
   beginSync(held: HeldShard, done: () => void): void;
   /** The share of memory still available to replica data. */
   freeShare(): number;
-  /** How long ago a node was last inside a long script or transaction. Absent: never. */
-  readonly sinceBusyUs?: ((node: NodeId) => number) | undefined;
+  /** How long ago a node was last blocked by work that cannot be suspended. Absent: never. */
+  readonly sinceBlockedUs?: ((node: NodeId) => number) | undefined;
   /** See `FrameReceiver`. It keeps the node from being declared dead. */
   readonly frameContinues?: ((bytes: number, isBlocking: boolean) => void) | undefined;
   /** All of a full sync has arrived: `done` once it has replaced the previous data. */

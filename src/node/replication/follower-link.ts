@@ -523,8 +523,8 @@ export class FollowerLink {
     const { runtime } = this.#host;
     this.#watch = periodically(runtime, WATCH_MS, () => {
       const nowUs = runtime.clock.monotonicUs();
-      const sinceBusyUs = this.#host.sinceBusyUs?.(this.node) ?? Infinity;
-      const silentUs = Math.min(nowUs - this.#receivedAtUs, sinceBusyUs);
+      const sinceBlockedUs = this.#host.sinceBlockedUs?.(this.node) ?? Infinity;
+      const silentUs = Math.min(nowUs - this.#receivedAtUs, sinceBlockedUs);
       if (this.#connection !== undefined && silentUs > SILENT_US_MAX) {
         this.#retry('the source timed out');
       }

@@ -39,7 +39,7 @@ export interface ReplicationOptions extends ApplierOptions {
   /** Whether this node may act as a primary now. */
   readonly hasLease: () => boolean;
   /** See `FollowerHost`. */
-  readonly sinceBusyUs?: FollowerHost['sinceBusyUs'];
+  readonly sinceBlockedUs?: FollowerHost['sinceBlockedUs'];
   readonly frameContinues?: FollowerHost['frameContinues'];
   /** Answers other nodes as their witness. Absent: this node gives no promises. */
   readonly promise?: SourceHost['promise'];

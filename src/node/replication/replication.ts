@@ -103,7 +103,7 @@ export class Replication {
       beginSync: (held, done) => data.beginSync(held, done),
       finishSync: (held, done) => data.finishSync(held, done),
       freeShare: () => freeShareOf(spaces),
-      sinceBusyUs: options.sinceBusyUs,
+      sinceBlockedUs: options.sinceBlockedUs,
       frameContinues: options.frameContinues,
       onReached: () => this.onProgress?.(),
       onWhole: () => this.onProgress?.(),

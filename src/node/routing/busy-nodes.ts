@@ -1,6 +1,7 @@
 /**
- * Tracks the nodes that are inside a long script or transaction, as reported in heartbeat replies.
- * Such a node answers no requests, so its silence must not count toward a timeout.
+ * Tracks the nodes that have given a busy notice, as reported in heartbeat replies. A _blocked_ node answers
+ * nothing, so its silence must not count toward any timeout. One that is only busy delays the requests that
+ * wait for its suspended work.
  */
 import type { HeartbeatAnswer, NodeId } from '../../model/index.ts';
 import type { Clock } from '../../base/runtime/index.ts';
@@ -10,7 +11,8 @@ const KEPT_US = 60_000_000;
 
 export class BusyNodes {
   readonly #clock: Clock;
-  readonly #untilUs = new Map<NodeId, number>();
+  readonly #busyUntilUs = new Map<NodeId, number>();
+  readonly #blockedUntilUs = new Map<NodeId, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -19,16 +21,28 @@ export class BusyNodes {
   /** Nodes that are not listed are no longer busy. */
   update(busy: HeartbeatAnswer['busy'] = []): void {
     const nowUs = this.#clock.monotonicUs();
-    for (const [id, untilUs] of this.#untilUs) {
-      if (untilUs > nowUs) this.#untilUs.set(id, nowUs);
-      else if (nowUs - untilUs > KEPT_US) this.#untilUs.delete(id);
+    for (const ends of [this.#busyUntilUs, this.#blockedUntilUs]) {
+      for (const [id, untilUs] of ends) {
+        if (untilUs > nowUs) ends.set(id, nowUs);
+        else if (nowUs - untilUs > KEPT_US) ends.delete(id);
+      }
     }
-    for (const { id, forMs } of busy) this.#untilUs.set(id, nowUs + forMs * 1000);
+    for (const { id, forMs } of busy) {
+      this.#busyUntilUs.set(id, nowUs + forMs * 1000);
+      if (forMs > 0) this.#blockedUntilUs.set(id, nowUs + forMs * 1000);
+    }
   }
 
   /** How long ago the node was last busy: 0 while it is, and Infinity if it never was. */
-  sinceBusyUs(id: NodeId | null | undefined): number {
-    const untilUs = id === null || id === undefined ? undefined : this.#untilUs.get(id);
+  sinceBusyUs(id: NodeId): number {
+    return this.#since(this.#busyUntilUs.get(id));
+  }
+
+  sinceBlockedUs(id: NodeId | null | undefined): number {
+    return this.#since(id === null || id === undefined ? undefined : this.#blockedUntilUs.get(id));
+  }
+
+  #since(untilUs: number | undefined): number {
     return untilUs === undefined ? Infinity : Math.max(0, this.#clock.monotonicUs() - untilUs);
   }
 }
