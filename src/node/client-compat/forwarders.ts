@@ -271,7 +271,8 @@ export class Forwarders {
     const { nowUs, routing } = this.#host;
     const shard = routing.map.shards.at(routing.shardBySlot[slot]);
     if (shard === undefined || shard.primary === null) return undefined;
-    const isRecent = this.#handovers.isRecent(shard.id, nowUs);
+    // A transfer follows redirections, and needs its pipeline to run without pauses.
+    const isRecent = this.#handovers.isRecent(shard.id, nowUs) && !session.labels.isBackground;
     if (!isRecent && !this.#isUnreached(session, slot)) return undefined;
     // A tracking client must read from the node that sends its invalidations.
     if (session.isToReplica || session.getsInvalidations) return undefined;

@@ -3,7 +3,7 @@ import { CachectlError, formatAddress } from '../../../model/index.ts';
 import { ReplyError, replyText, type Reply } from '../../../base/resp/index.ts';
 import type { DatabaseMap } from '../selection.ts';
 import { indexesBelow } from './batch.ts';
-import { LOST } from './link.ts';
+import { isTransient } from './retry.ts';
 import type { Server } from './server.ts';
 
 export type Info = ReadonlyMap<string, string>;
@@ -57,29 +57,32 @@ async function readOnce(server: Server): Promise<Map<string, Info>> {
     // cachectl leaves the section empty for a user who may not count keys.
     const hasCounts = [...own.keys()].some(isDatabase) || (hasSection && !server.isCachectl);
     const counts = hasCounts ? [] : await countKeys(server, node, hasSection);
+    if (counts === undefined) return readOnce(server);
     infos.set(node, new Map([...info, ...counts, ...infoOf(commands.get(node) ?? null)]));
   }
   return infos;
 }
 
 /**
- * Builds the keyspace section from `DBSIZE`.
+ * Builds the keyspace section from `DBSIZE`. Undefined if the node has failed or is no primary any more.
  *
  * @param isProbablyEmpty if true, stops at the first empty database
  */
-async function countKeys(server: Server, name: string, isProbablyEmpty: boolean): Promise<Info> {
+async function countKeys(
+  server: Server,
+  name: string,
+  isProbablyEmpty: boolean,
+): Promise<Info | undefined> {
   const fields = new Map<string, string>();
   const node = server.primaries.find((it) => formatAddress(it) === name);
-  if (node === undefined) return fields;
+  if (node === undefined) return undefined;
   for (const database of server.endpoint.databases?.keys() ?? indexesBelow(DATABASES_MAX)) {
     const reply = await server.ask(node, database, ['DBSIZE']).catch((error: unknown) => {
       const isBeyondLast = /refuses database \d+: ERR/.test(String(error));
       if (isBeyondLast) return undefined;
       throw error;
     });
-    if (reply instanceof ReplyError && reply.code === LOST) {
-      return (await readOnce(server)).get(name) ?? fields;
-    }
+    if (reply instanceof ReplyError && isTransient(reply)) return undefined;
     if (reply instanceof ReplyError) return fields.set(UNCOUNTED, reply.text);
     if (typeof reply !== 'number' || (isProbablyEmpty && reply === 0)) break;
     if (reply > 0) fields.set(`db${database}`, `keys=${reply}`);

@@ -21,6 +21,7 @@ import { SameServer } from './same-server.ts';
 import { Sentinel } from './sentinel.ts';
 import { SharedLink } from './shared-link.ts';
 import { SlotChanges } from './slot-changes.ts';
+import { confirmedSlots } from './slot-map.ts';
 
 export interface Endpoint {
   readonly role: 'source' | 'target';
@@ -56,6 +57,7 @@ interface RunOptions {
 
 /** A cluster or a Sentinel gets this many timeouts to fail over. Redis Cluster needs about 20 s by default. */
 const FAILOVER_TIMEOUTS = 3;
+const SLOTS = ['CLUSTER', 'SLOTS'];
 const NOT_SERVED = new ReplyError('CLUSTERDOWN Hash slot not served');
 /** A proxy reports a node's refusal of a queued command only at `EXEC`. */
 const DISCARDED = /^EXECABORT Transaction discarded because of: /;
@@ -226,7 +228,8 @@ export class Server implements Disposable {
   }
 
   /**
-   * Sends one request to one node. Retries transient errors, except a lost connection.
+   * Sends one request to one node. Retries transient errors, unless the connection is lost, or the node
+   * is not a primary.
    *
    * @param database undefined: the request does not depend on it
    */
@@ -236,6 +239,9 @@ export class Server implements Disposable {
       if (!(reply instanceof ReplyError) || reply.code === LOST || !isTransient(reply))
         return reply;
       await retry.after(reply);
+      if (this.primaries.length === 0 || isOverRate(reply)) continue;
+      await this.refresh();
+      if (!this.primaries.some((it) => isSame(it, node))) return reply;
     }
   }
 
@@ -244,7 +250,7 @@ export class Server implements Disposable {
     for (const retry = this.retry(); ; await this.refresh()) {
       const nodes = [...this.primaries];
       const replies = await Promise.all(nodes.map((node) => this.ask(node, undefined, request)));
-      const lost = replies.find((reply) => reply instanceof ReplyError && reply.code === LOST);
+      const lost = replies.find((reply) => reply instanceof ReplyError && isTransient(reply));
       if (lost instanceof ReplyError) await retry.after(lost);
       else return new Map(nodes.map((node, at) => [formatAddress(node), replies[at]]));
     }
@@ -341,7 +347,7 @@ export class Server implements Disposable {
         if (this.#sentinel === undefined) this.#topology.setAlone(seed);
         return;
       }
-      const slots = await this.ask(seed, undefined, ['CLUSTER', 'SLOTS']);
+      const slots = await this.#slotsFrom(() => this.ask(seed, undefined, SLOTS));
       if (this.#topology.setSlots(slots, seed) !== undefined) return;
       if (slots instanceof ReplyError) failure = slots;
     }
@@ -384,13 +390,17 @@ export class Server implements Disposable {
     const first = this.endpoint.runtime.random.uint32() % this.primaries.length;
     const start = preferred === undefined ? [] : [preferred];
     for (const node of [...start, ...nodes.slice(first), ...nodes.slice(0, first)]) {
-      const reply = await this.#askOnce(node, undefined, ['CLUSTER', 'SLOTS']);
+      const reply = await this.#slotsFrom(() => this.#askOnce(node, undefined, SLOTS));
       const before = Array.from({ length: SLOT_COUNT }, (_, slot) => topology.ownerOf(slot));
       const hasChanged = topology.setSlots(reply, node);
       if (hasChanged === undefined) continue;
       if (hasChanged) this.changes.noteAll((slot) => !isSame(before[slot], this.ownerOf(slot)));
       return;
     }
+  }
+
+  #slotsFrom(ask: () => Promise<Reply>): Promise<Reply> {
+    return this.isCachectl ? confirmedSlots(ask) : ask();
   }
 
   #askOnce(node: Address, database: number | undefined, request: Request): Promise<Reply> {
