@@ -67,7 +67,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - A command that needs more [working memory](production.md#memory) than the node has returns \`-OOM\` and changes nothing.
 - An error quotes at most 64 KiB of an argument, unless that is Lua source. \`MONITOR\` truncates arguments at 16 KiB, and a line at 4 MiB. \`SLOWLOG\` truncates a client's name at 1 KiB, and \`INFO errorstats\` an error's code at 256 characters. \`CLIENT LIST ID\` refuses to repeat more than 4 MiB.
 - For quick commands, \`INFO commandstats\` estimates the times from one call in 64. The counts of calls are exact.
-- \`FUNCTION STATS\` shows a running function only on its node and in its namespace, with the arguments truncated as in \`SLOWLOG\`.
+- \`FUNCTION STATS\` shows a running function only in its namespace and on its node, so not through a proxy or with \`--processes\`. The arguments are truncated as in \`SLOWLOG\`.
 - \`RESTORE\` validates \`IDLETIME\` and \`FREQ\` but ignores them. It rejects unsupported types. Valkey 9.1 rejects dumps of hashes with field TTLs.
 - A long reply reflects the data when the command started, and other clients are served while it is written. While several tenants overload a node, such replies get about 5% of its time. It fails if other clients change or trim more of its collection than the limit of a reply. If its collection is deleted meanwhile, that memory counts towards the tenant's share of a full node. The command fails, or its client is disconnected if the reply has begun, once the node would have evicted that collection for another tenant, or the tenant grows beyond its share by more than it can evict. On a full replica, it is enough that the tenant grows by 1%, counting that collection.
 
