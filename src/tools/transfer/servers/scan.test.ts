@@ -28,9 +28,13 @@ function serverOf({ cluster }: World, host: string): Promise<Server> {
   return cluster.settled(Server.connect({ role: 'source', runtime, seeds, ...login }));
 }
 
-async function scanned({ cluster }: World, server: Server): Promise<Set<string>> {
-  const pages = await cluster.settled(Array.fromAsync(scan(server, 0)), 2000);
-  return new Set(pages.flat().map(String));
+function scanned({ cluster }: World, pages: AsyncIterable<Buffer[]>): Promise<Set<string>> {
+  const collect = async (): Promise<Set<string>> => {
+    const keys = new Set<string>();
+    for await (const page of pages) for (const key of page) keys.add(key.toString());
+    return keys;
+  };
+  return cluster.settled(collect(), 2000);
 }
 
 function drainPrimary({ cluster, primary }: World): void {
@@ -45,14 +49,14 @@ test.each(NODES)('a scan through %s finds all keys just after a node was drained
   drainPrimary(world);
   using server = await serverOf(world, host);
   expect(server.primaries).not.toContainEqual(nodeAddress(world.primary));
-  expect(await scanned(world, server)).toEqual(new Set(KEYS));
+  expect(await scanned(world, scan(server, 0))).toEqual(new Set(KEYS));
 });
 
 test('a scan of a one-shard tenant follows its shard', async () => {
   const world = filled(true);
   using server = await serverOf(world, world.primary);
   drainPrimary(world);
-  expect(await scanned(world, server)).toEqual(new Set(KEYS));
+  expect(await scanned(world, scan(server, 0))).toEqual(new Set(KEYS));
 });
 
 test('a scan follows a shard although the slot map has been read again meanwhile', async () => {
@@ -64,8 +68,7 @@ test('a scan follows a shard although the slot map has been read again meanwhile
   await world.cluster.settled(pages.next());
   drainPrimary(world);
   await world.cluster.settled(server.refresh());
-  const rest = await world.cluster.settled(Array.fromAsync(pages), 2000);
-  expect(new Set(rest.flat().map(String))).toEqual(new Set([...KEYS, ...more]));
+  expect(await scanned(world, pages)).toEqual(new Set([...KEYS, ...more]));
 });
 
 test("the count of a one-shard tenant's keys follows its shard", async () => {
@@ -84,5 +87,5 @@ test("a former primary redirects a transfer's pipeline, since forwarding could s
   const batch = new Batch(0);
   for (const key of KEYS) batch.add('GET', Buffer.from(key), []);
   const replies = await world.cluster.settled(server.runOnce(nodeAddress(world.primary), batch));
-  expect(replies).toEqual(KEYS.map(() => expect.objectContaining({ code: 'MOVED' })));
+  expect(replies).toMatchObject(KEYS.map(() => ({ code: 'MOVED' })));
 });
