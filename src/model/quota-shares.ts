@@ -23,6 +23,8 @@ const HEADROOM_PART = 0.5;
 const BACKGROUND_PART = 0.85;
 /** A rate is reported as the mean of a second, so one heartbeat shows only a quarter of a step. */
 const STEP_FACTOR = 4;
+/** A client whose requests are less far apart than this counts as active between them. */
+const RECENT_MS = 10_000;
 
 /** Whether demand is so close to the share that the node will soon need more. */
 export const isOutgrown = (share: number, demand: number): boolean => demand > 0.6 * share;
@@ -46,6 +48,8 @@ interface Grant {
   before: Array<{ readonly share: number; readonly untilMs: number }>;
   /** The demand of the last round. It decays gradually, to keep shares stable. */
   demand: number;
+  /** When it last had any. */
+  demandedAtMs: number;
   weight: number;
   /** Until then, reductions skip the handover wait, because its weight has fallen. */
   lighterUntilMs: number;
@@ -91,6 +95,7 @@ export class QuotaDivision<Id> {
         share: 0,
         before: [],
         demand: 0,
+        demandedAtMs: -Infinity,
         weight,
         lighterUntilMs: -Infinity,
       };
@@ -101,9 +106,10 @@ export class QuotaDivision<Id> {
       grant.before = grant.before.filter(({ untilMs }) => untilMs > nowMs);
       if (weight < grant.weight) grant.lighterUntilMs = nowMs + 3 * this.#handoverMs;
       grant.weight = weight;
+      if (demand > 0) grant.demandedAtMs = nowMs;
       grant.demand = Math.max(Math.min(demand, limit), Math.floor(grant.demand / 4));
     }
-    const targets = this.#targets(limit, demands);
+    const targets = this.#targets(limit, demands, nowMs);
     this.#lower(demands, targets, nowMs);
     if (skipsHandover) for (const grant of this.#grants.values()) grant.before = [];
     this.#raise(limit, demands, targets);
@@ -111,7 +117,7 @@ export class QuotaDivision<Id> {
   }
 
   /** The ideal shares, ignoring the handover wait. */
-  #targets(limit: number, demands: ReadonlyArray<Demand<Id>>): Map<Id, number> {
+  #targets(limit: number, demands: ReadonlyArray<Demand<Id>>, nowMs: number): Map<Id, number> {
     const reserved = Math.floor((limit * RESERVED) / Math.max(1, demands.length));
     const targets = new Map<Id, number>();
     let left = limit;
@@ -120,8 +126,10 @@ export class QuotaDivision<Id> {
       targets.set(node, first);
       left -= first;
     }
+    const rankOf = ({ node, background = 0 }: Demand<Id>): number =>
+      nowMs - this.#grant(node).demandedAtMs < RECENT_MS ? 2 : Math.sign(background);
     const wants = demands
-      .toSorted((a, b) => (a.background ?? 0) - (b.background ?? 0))
+      .toSorted((a, b) => rankOf(a) - rankOf(b))
       .map(({ node }) => ({ node, want: Math.ceil(this.#grant(node).demand) }))
       .sort((a, b) => a.want - b.want);
     // In ascending order of demand, each gets its demand or an equal part of the remainder.
@@ -157,7 +165,8 @@ export class QuotaDivision<Id> {
       targets.set(node, (targets.get(node) ?? 0) + more);
       left -= more;
     }
-    // Rounding can leave all of a small limit. It goes to the most demand, or else to background work.
+    // Rounding can leave all of a small limit. It goes to the most demand, or else to recent demand,
+    // or else to background work.
     const last = wants.at(-1);
     if (last !== undefined) targets.set(last.node, (targets.get(last.node) ?? 0) + left);
     return targets;

@@ -53,7 +53,7 @@ class QuotaWorld extends AdminWorld {
   prepareReaders(): void {
     for (const member of this.members) {
       const [client] = this.pool(member, 1);
-      const key = this.#keyAt(member);
+      const key = this.keyAt(member);
       this.#readers.set(member, { client, key });
       this.until('it has logged in', () => count([client], 'OK') === 1);
       client.send(['SET', key, 'v'.repeat(VALUE_BYTES)]);
@@ -65,7 +65,7 @@ class QuotaWorld extends AdminWorld {
   /** Reads at the member as fast as a transfer may. Returns the part of the quota that it gets. */
   transfer(member: string, seconds: number, parts: Readonly<Record<string, number>>): number {
     const [client] = this.pool(member, 1);
-    const request = ['GET', this.#keyAt(member)];
+    const request = ['GET', this.keyAt(member)];
     client.ask(['CLIENT', 'SETINFO', 'LIB-NAME', BACKGROUND_LIBRARY]);
     for (let ms = 0; ms < seconds * 1000; ms += FLOOD_MS) {
       client.send(...Array.from({ length: (QPS * FLOOD_MS) / 1000 }, () => request));
@@ -80,7 +80,7 @@ class QuotaWorld extends AdminWorld {
     client.ask(['CLIENT', 'SETINFO', 'LIB-NAME', BACKGROUND_LIBRARY]);
     let served = 0;
     for (const untilMs = this.nowMs + seconds * 1000; this.nowMs < untilMs;) {
-      const refusal = /retry-after-ms=(\d+)/.exec(client.ask(['GET', this.#keyAt(member)]));
+      const refusal = /retry-after-ms=(\d+)/.exec(client.ask(['GET', this.keyAt(member)]));
       if (refusal === null) served++;
       else this.run(Number(refusal[1]));
     }
@@ -92,7 +92,7 @@ class QuotaWorld extends AdminWorld {
     const writers = members.map((member) => {
       const [client] = this.pool(member, 1);
       client.send(['CLIENT', 'SETINFO', 'LIB-NAME', BACKGROUND_LIBRARY]);
-      return { client, request: ['SET', this.#keyAt(member), 'v'.repeat(VALUE_BYTES)], open: 0 };
+      return { client, request: ['SET', this.keyAt(member), 'v'.repeat(VALUE_BYTES)], open: 0 };
     });
     this.run(100);
     let ms = 0;
@@ -128,7 +128,7 @@ class QuotaWorld extends AdminWorld {
     });
   }
 
-  #keyAt(member: string): string {
+  keyAt(member: string): string {
     const { map, nodes } = this.leader.state;
     for (let number = 0; ; number++) {
       const key = Buffer.from(`k${number}`);
@@ -162,6 +162,20 @@ test.each([1, 2])('a transfer at any member gets a quota of %i requests a second
   for (const member of world.members)
     expect(world.readPatiently(member, 12) / 12 / maxQps, member).toBeGreaterThan(0.65);
 });
+
+test.each(['n1', 'p1'])(
+  'a transfer leaves a quota of 1 to an occasional client of %s',
+  (member) => {
+    const world = new QuotaWorld(1, { maxQps: 1 });
+    const [client] = world.pool(member, 1);
+    for (let round = 0; round < 6; round++) {
+      client.send(['GET', world.keyAt(member)]);
+      world.readPatiently('n2', 2.5);
+    }
+    // The first request is refused, and makes the leader move the share.
+    expect(client.replies.slice(-5)).toEqual(Array.from({ length: 5 }, () => 'other'));
+  },
+);
 
 describe.each(RATES)('a quota of %s', (quota, quotas) => {
   test.each(sampled([2, 1, 3], 3))('rejects nothing at low load, with %i proxies', (proxies) => {
