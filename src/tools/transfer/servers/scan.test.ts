@@ -71,6 +71,24 @@ test('a scan follows a shard although the slot map has been read again meanwhile
   expect(await scanned(world, pages)).toEqual(new Set([...KEYS, ...more]));
 });
 
+test('a scan follows switchovers that are further apart than its time limit', async () => {
+  const world = filled(true);
+  const { cluster } = world;
+  const more = Array.from({ length: 2000 }, (_, at) => `key${at}`);
+  world.ask(world.connect('other'), ['MSET', ...more.flatMap((key) => [key, 'v'])]);
+  using server = await serverOf(world, world.primary);
+  const pages = scan(server, 0);
+  for (let round = 0; round < 2; round++) {
+    await cluster.settled(pages.next());
+    cluster.run(20_000 * round);
+    const before = cluster.nodeOf(FIRST);
+    assert(cluster.call('shard.failover', { shard: cluster.shardOf(FIRST).id })?.ok);
+    cluster.until(() => cluster.nodeOf(FIRST) !== before);
+    cluster.run(100);
+  }
+  expect(await scanned(world, pages)).toEqual(new Set([...KEYS, ...more]));
+});
+
 test("the count of a one-shard tenant's keys follows its shard", async () => {
   const world = filled(true);
   using server = await serverOf(world, world.primary);

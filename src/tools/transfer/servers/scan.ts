@@ -13,6 +13,11 @@ const FIRST_PAGE_KEYS = 100;
 const RESTARTS_MAX = 10;
 const NOT_SERVED = new ReplyError('CLUSTERDOWN Hash slot not served');
 
+interface Progress {
+  /** Whether a node has answered some pages, and not the last. */
+  isMidway: boolean;
+}
+
 /**
  * Yields, in pages, every key that exists throughout the scan. A key can come more than once.
  *
@@ -32,18 +37,22 @@ export async function* scan(
     const slots = pending.map(
       (isPending, slot) => isPending & Number(server.ownerOf(slot) === node),
     );
+    const progress = { isMidway: false };
     const failure =
-      node === undefined ? NOT_SERVED : yield* scanSlots(server, node, database, slots);
+      node === undefined ? NOT_SERVED : yield* scanSlots(server, node, database, slots, progress);
+    const hasProgressed = failure === undefined || progress.isMidway;
+    if (hasProgressed) retry.progressed();
     if (failure !== undefined) await retry.after(failure);
     // In a Redis Cluster, other nodes learn only later that this one has migrated a slot.
     await server.refresh(failure === undefined && !server.isCachectl ? node : undefined);
-    if (failure !== undefined) continue;
-    retry.progressed();
-    const again = changed();
-    for (const [slot, isDone] of slots.entries()) if (isDone) pending[slot] = again?.[slot] ?? 0;
+    if (!hasProgressed) continue;
+    if (failure === undefined) {
+      const again = changed();
+      for (const [slot, isDone] of slots.entries()) if (isDone) pending[slot] = again?.[slot] ?? 0;
+    }
     restarts = pending[first] === 1 ? restarts + 1 : 0;
     if (restarts === RESTARTS_MAX) {
-      const message = `${server.name}: the primary of slot ${first} changed during each of ${restarts} scans`;
+      const message = `${server.name}: the primary of slot ${first} changed or failed during each of ${restarts} scans`;
       throw new CachectlError('ERR_CACHECTL_FAILED', message, {
         hint: 'Wait until the cluster is stable, and run the command again.',
       });
@@ -57,14 +66,16 @@ async function* scanSlots(
   node: Address,
   database: number,
   slots: SlotSet,
+  progress: Progress,
 ): AsyncGenerator<Buffer[], ReplyError | undefined> {
-  let failure = yield* scanNode(server, node, database, slots.includes(0) ? slots : undefined);
+  const only = slots.includes(0) ? slots : undefined;
+  let failure = yield* scanNode(server, node, database, only, progress);
   const migrations = failure ?? (await migrationsFrom(server, node));
   if (migrations instanceof ReplyError) return migrations;
   for (const migration of migrations) {
     const wanted = migration.slots.map((isMoving, slot) => isMoving & slots[slot]);
     if (wanted.includes(1))
-      failure ??= yield* scanNode(server, migration.importer, database, wanted);
+      failure ??= yield* scanNode(server, migration.importer, database, wanted, progress);
   }
   return failure;
 }
@@ -74,6 +85,7 @@ async function* scanNode(
   node: Address,
   database: number,
   slots: SlotSet | undefined,
+  progress: Progress,
 ): AsyncGenerator<Buffer[], ReplyError | undefined> {
   let [count, countMax] = [FIRST_PAGE_KEYS, PAGE_KEYS];
   for (let cursor = '0'; ;) {
@@ -90,6 +102,7 @@ async function* scanNode(
     count = Math.min(countMax, Math.ceil((count * server.budget.bytesMax) / 4 / bytes));
     yield slots === undefined ? page : page.filter((key) => hasKey(slots, key));
     cursor = bytesOf(next).toString('latin1');
-    if (cursor === '0') return undefined;
+    progress.isMidway = cursor !== '0';
+    if (!progress.isMidway) return undefined;
   }
 }
