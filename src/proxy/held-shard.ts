@@ -62,7 +62,7 @@ export class HoldCounts {
 
 export class HeldShard {
   readonly #counts: HoldCounts;
-  readonly #sinceBlockedUs: () => number;
+  readonly #sinceBusyUs: () => number;
   /** Requests that were sent and returned, in order. They precede the others. */
   readonly #sentBack: Request[] = [];
   readonly #others: Request[] = [];
@@ -76,10 +76,11 @@ export class HeldShard {
   from: UpstreamLink | undefined;
 
   /**
-   * @param sinceBlockedUs how long ago the shard's primary was last blocked by its own work
+   * @param sinceBusyUs how long ago the shard's primary last gave a busy notice. Earlier requests, which
+   *   these must follow, may wait for its work.
    */
-  constructor(counts: HoldCounts, sinceBlockedUs: () => number) {
-    this.#sinceBlockedUs = sinceBlockedUs;
+  constructor(counts: HoldCounts, sinceBusyUs: () => number) {
+    this.#sinceBusyUs = sinceBusyUs;
     this.#counts = counts;
   }
 
@@ -98,7 +99,7 @@ export class HeldShard {
    */
   expire(nowUs: number, longHoldMs: number, onLate: (request: Request) => void): void {
     const holdUs = this.#counts.holdMs() * 1000;
-    if (this.#sinceBlockedUs() <= holdUs) return;
+    if (this.#sinceBusyUs() <= holdUs) return;
     const isLate = ({ sinceUs }: Request): boolean => nowUs - sinceUs > holdUs;
     const mayStay = ({ sinceUs, receiver }: Request): boolean =>
       nowUs - sinceUs <= longHoldMs * 1000 && clientsOf(receiver).some(isConnected);

@@ -30,7 +30,7 @@ const LOST_AGAIN_US = 50_000;
 export interface KeySpaceHost {
   readonly runtime: ProxyRuntime;
   readonly routing: Pick<Routing, 'map' | 'nodes'>;
-  readonly busyNodes: { sinceBlockedUs(node: NodeId | null | undefined): number };
+  readonly busyNodes: { sinceBusyUs(node: NodeId | null | undefined): number };
   readonly counts: HoldCounts;
   readonly inFlight: InFlight;
   /** Undefined: all requests go to primaries. */
@@ -279,7 +279,7 @@ export class KeySpace implements LinkOwner {
     if (held === undefined) {
       const { counts, busyNodes, routing } = this.#host;
       held = new HeldShard(counts, () =>
-        busyNodes.sinceBlockedUs(routing.map.shards.at(shard)?.primary),
+        busyNodes.sinceBusyUs(routing.map.shards.at(shard)?.primary),
       );
       this.#held.set(shard, held);
       this.#routes[shard] = undefined;

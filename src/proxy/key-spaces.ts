@@ -176,8 +176,8 @@ export class KeySpaces {
       carry: routing.endpoints.greetingTo(node, space, version, options),
     });
     const { way, carry } = current();
-    const sinceBusyUs = (): number =>
-      hasFeature(this.#cluster().featureVersion, 'lockWaits')
+    const sinceBusyUs = (mayWait: boolean): number =>
+      !mayWait && hasFeature(this.#cluster().featureVersion, 'lockWaits')
         ? busyNodes.sinceBlockedUs(node.id)
         : busyNodes.sinceBusyUs(node.id);
     return { way, greeting: [carry], current, sinceBusyUs };

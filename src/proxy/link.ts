@@ -52,8 +52,12 @@ export interface Destination {
    * and the proof of membership changes with the certificate and the feature version.
    */
   readonly current?: () => Approach;
-  /** How long ago the node was last too busy to answer: no timeout runs meanwhile. */
-  readonly sinceBusyUs: () => number;
+  /**
+   * How long ago the node was last too busy to answer: no timeout runs meanwhile.
+   *
+   * @param mayWait whether the request may be waiting for suspended work
+   */
+  readonly sinceBusyUs: (mayWait: boolean) => number;
   /** Receives the node's pushes. */
   readonly onPush?: (push: Uint8Array) => void;
 }
@@ -94,7 +98,9 @@ export class UpstreamLink implements ConnectionHandler {
   #dialer: Dialer;
   readonly #sent: SentRequests;
   readonly #onPush: ((push: Uint8Array) => void) | undefined;
-  readonly #sinceBusyUs: () => number;
+  readonly #sinceBusyUs: Destination['sinceBusyUs'];
+  /** When the node last said that the connection waits for nothing. */
+  #notWaitingAtUs = -Infinity;
   #skimmer = new ReplySkimmer({ reportsPushes: true });
   #connection: Connection | undefined;
   /** The start of an incomplete reply. */
@@ -247,10 +253,16 @@ export class UpstreamLink implements ConnectionHandler {
     this.#heardUs = this.#runtime.clock.monotonicUs();
   }
 
+  /** Until it is heard from again, the node's suspended work does not excuse its silence. */
+  noteNotWaiting(): void {
+    this.#notWaitingAtUs = this.#runtime.clock.monotonicUs();
+  }
+
   /** To be called several times a second. */
   tick(nowUs: number): void {
     if (this.#connection === undefined || this.#sent.count === 0) return;
-    const silentUs = Math.min(nowUs - this.#heardUs, this.#sinceBusyUs());
+    const mayWait = this.#notWaitingAtUs <= this.#heardUs;
+    const silentUs = Math.min(nowUs - this.#heardUs, this.#sinceBusyUs(mayWait));
     if (silentUs > SILENCE_US) this.lose('stopped responding');
   }
 
@@ -345,7 +357,7 @@ export class UpstreamLink implements ConnectionHandler {
         this.flush();
       },
       onFailed: (error) => this.lose(reasonOf(error)),
-      isLate: () => this.#sinceBusyUs() < CONNECT_TIMEOUT_MS * 1000,
+      isLate: () => this.#sinceBusyUs(false) < CONNECT_TIMEOUT_MS * 1000,
     });
     if (!isBegun) this.lose(reasonOf(this.#dialer.lastError));
   }

@@ -54,7 +54,7 @@ class Probe implements LinkOwner {
     return nowUs - (this.#troubleSinceUs ?? nowUs) >= toleratedUs ? this.#unserved : 0;
   }
 
-  /** The time that the node spends in a long script does not count. */
+  /** The time for which the node is blocked does not count. */
   silentUs(node: MapNode, nowUs: number): number {
     if (node.state === 'down') return 0;
     const { forUs, endedAtUs } = this.#lastOutage;
@@ -63,7 +63,10 @@ class Probe implements LinkOwner {
 
   #unansweredUs(node: MapNode, nowUs: number): number {
     if (this.#unansweredSinceUs === undefined) return 0;
-    return Math.min(nowUs - this.#unansweredSinceUs, this.#host.destinationOf(node).sinceBusyUs());
+    return Math.min(
+      nowUs - this.#unansweredSinceUs,
+      this.#host.destinationOf(node).sinceBusyUs(false),
+    );
   }
 
   tick(node: MapNode, nowUs: number, everyUs: number): void {

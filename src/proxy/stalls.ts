@@ -15,7 +15,7 @@
  */
 import { REPLIES } from '../base/resp/index.ts';
 import { CARRY_DETACH } from '../node/index.ts';
-import { integerIn } from './joined-reply.ts';
+import { integerIn, isError } from './joined-reply.ts';
 import type { UpstreamLink } from './link.ts';
 import {
   clientsOf,
@@ -133,8 +133,10 @@ export class Stalls {
     const receiver = whenWhole(DISCARD_REPLY, (reply) => {
       const count = integerIn(reply);
       const isCurrent = link.clientId === clientId && this.#spares.get(bootId) === spare;
-      if (count !== undefined && isCurrent) this.#detach(bootId, link, spare, count);
-      else if (isCurrent && Buffer.compare(reply, REPLIES.ok) === 0) link.noteAlive();
+      if (!isCurrent || isError(reply)) return;
+      if (count !== undefined) this.#detach(bootId, link, spare, count);
+      else if (Buffer.compare(reply, REPLIES.ok) === 0) link.noteAlive();
+      else link.noteNotWaiting();
     });
     const bytes = encoded([CARRY_DETACH, String(clientId)]);
     spare.submit({

@@ -34,12 +34,12 @@ export class BusyNodes {
   }
 
   /** How long ago the node was last busy: 0 while it is, and Infinity if it never was. */
-  sinceBusyUs(id: NodeId): number {
-    return this.#since(this.#busyUntilUs.get(id));
+  sinceBusyUs(id: NodeId | null | undefined): number {
+    return this.#since(id === null || id === undefined ? undefined : this.#busyUntilUs.get(id));
   }
 
-  sinceBlockedUs(id: NodeId | null | undefined): number {
-    return this.#since(id === null || id === undefined ? undefined : this.#blockedUntilUs.get(id));
+  sinceBlockedUs(id: NodeId): number {
+    return this.#since(this.#blockedUntilUs.get(id));
   }
 
   #since(untilUs: number | undefined): number {

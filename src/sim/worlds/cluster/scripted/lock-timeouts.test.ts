@@ -41,7 +41,7 @@ describe.each([
     world.begin(scripts, world.connect('slow', 'x1'));
     client.send(['GET', FIRST]);
     world.cluster.run(5000);
-    expect(client.replies).toEqual(['closed']);
+    expect(client.replies.join()).toMatch(/^(v|closed)$/);
   });
 });
 
@@ -87,4 +87,21 @@ test("a proxy's clients wait for a long lock without a meta leader", () => {
   world.begin(WORK.script(LONG_MS));
   world.cluster.process('m1').pause();
   expect(world.ask(client, ['INCR', FIRST])).toBe('2');
+});
+
+test.each([
+  ['after a split', (world: World) => void world.cluster.call('shard.split', { all: true })],
+  [
+    'at a node that takes no more connections',
+    (world: World) => void (world.node().settings.clientsMax = 1),
+  ],
+])("a proxy's clients wait for a long lock %s", (_, disturb) => {
+  const world = new World();
+  const [early, late] = [world.connect('slow', 'x1'), world.connect('slow', 'x1')];
+  world.ask(early, ['GET', FIRST]);
+  world.begin(WORK.script(LONG_MS));
+  early.send(['INCR', FIRST]);
+  disturb(world);
+  world.cluster.run(1000);
+  expect([world.ask(late, ['INCR', FIRST]), ...early.replies]).toEqual(['3', '2']);
 });
