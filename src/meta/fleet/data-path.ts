@@ -50,11 +50,11 @@ export function isStale(fleet: Fleet, shard: Shard, node: NodeId): boolean {
   return fleet.rules.isStale(lagMs + (fleet.heardAgoMs(node) ?? 0));
 }
 
-/** Whether a complete replica has just returned, and its primary last reported writes that waited long. */
+/** Whether a complete replica has just returned, and its primary has yet to report that no write waits long. */
 export function isUnconfirmed(fleet: Fleet, { id, primary }: Shard, node: NodeId): boolean {
   if (primary === null || !fleet.isJustBack(node)) return false;
   const isComplete = fleet.copyOf(node, id)?.isCaughtUp === true;
-  return isComplete && fleet.rules.isStale(fleet.copyOf(primary, id)?.lagMs ?? 0);
+  return isComplete && fleet.rules.isStale(fleet.copyOf(primary, id)?.lagMs ?? Infinity);
 }
 
 function isInSync(fleet: Fleet, shard: Shard, node: NodeId): boolean {

@@ -1,4 +1,4 @@
-/** A namespace's lock suspends the timeouts of the requests that wait for it, and no others. */
+/** Requests that wait for a namespace's lock do not time out, but dead connections to its node still do. */
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
 import { nodeIdOfName } from '../../../../model/index.ts';
@@ -40,7 +40,8 @@ describe.each([
     loseConnections(world, world.primary, 'x1');
     world.begin(scripts, world.connect('slow', 'x1'));
     client.send(['GET', FIRST]);
-    world.cluster.run(5000);
+    // After 5 s the simulated network would end the connection itself.
+    world.cluster.run(4500);
     expect(client.replies.join()).toMatch(/^(v|closed)$/);
   });
 });
