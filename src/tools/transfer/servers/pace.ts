@@ -3,9 +3,11 @@ import type { ClientRuntime } from '../../../base/runtime/index.ts';
 import { sleep } from './retry.ts';
 
 const BURSTS_PER_SECOND = 20;
+/** What it takes to read a value with its expiry time. */
+export const REQUESTS_PER_KEY = 3;
 
 export class Pace {
-  /** The most requests to send at once. It is even, since a key is read with two. */
+  /** The most requests to send at once. A burst does not separate those of one key. */
   readonly burst: number;
   readonly #runtime: ClientRuntime;
   readonly #perSecond: number;
@@ -14,7 +16,7 @@ export class Pace {
   constructor(runtime: ClientRuntime, perSecond: number) {
     this.#runtime = runtime;
     this.#perSecond = perSecond;
-    this.burst = 2 * Math.ceil(perSecond / BURSTS_PER_SECOND / 2);
+    this.burst = REQUESTS_PER_KEY * Math.ceil(perSecond / BURSTS_PER_SECOND / REQUESTS_PER_KEY);
   }
 
   /** Resolves when this many requests may be sent. */

@@ -16,35 +16,37 @@ function serverOf(world: NodeWorld, rate?: number): Promise<Server> {
 }
 
 test.each([
-  ['has no TTL', [], ['SET', 'key', 'other', 'EX', '100']],
+  ['has no TTL', [], ['SET', 'key', 'other', 'PXAT', '9000000']],
   ['has a TTL', [['PEXPIREAT', 'key', '9000000']], ['SET', 'key', 'other']],
-])('a large value that %s keeps that, if it is replaced during its DUMP', async (_, ttl, write) => {
+])('a large value that %s is read again if replaced during its DUMP', async (_, ttl, write) => {
   const world = new NodeWorld({ tickUs: 100 });
   world.send(['SADD', 'key', ...MEMBERS], ...ttl);
   world.run(1000);
   using server = await serverOf(world);
-  const deadlines: unknown[] = [];
+  const read: unknown[] = [];
   const reading = new KeyReader(server).read(
     0,
     [Buffer.from('key')],
     (_index, entry): undefined => {
-      deadlines.push(entry?.deadlineMs);
+      read.push([entry?.deadlineMs, entry !== undefined && entry.size < 100]);
     },
   );
   const sessions = world.cacheNode.sessions;
   while (![...sessions.values()].some((it) => it.lastCommand === 'dump' && it.blocked)) {
-    expect(deadlines).toEqual([]);
+    expect(read).toEqual([]);
     await world.pass(1);
   }
   world.request(...write);
   await world.settled(reading);
-  expect(deadlines).toEqual([ttl.length === 0 ? 0 : 9_000_000]);
+  expect(read).toEqual([[ttl.length === 0 ? 9_000_000 : 0, true]]);
 });
 
+type Limit = 'maxQps' | 'rate' | 'pipeline' | 'tickUs';
+
 /** Reads keys that a client keeps switching between two states, and returns the states that it saw. */
-async function readFlipped(limits: { maxQps?: number; rate?: number; pipeline?: number }) {
-  const { maxQps, rate, pipeline } = limits;
-  const world = new NodeWorld();
+async function readFlipped(limits: Partial<Record<Limit, number>>) {
+  const { maxQps, rate, pipeline, tickUs } = limits;
+  const world = new NodeWorld({ tickUs });
   const keys = Array.from({ length: 200 }, (_, at) => `{k}${at}`);
   const writes = [
     ['MSETEX', `${keys.length}`, ...keys.flatMap((key) => [key, 'short']), 'EX', '100'],
@@ -76,6 +78,12 @@ async function readFlipped(limits: { maxQps?: number; rate?: number; pipeline?: 
 test.each([{ maxQps: 400 }, { rate: 220 }, { pipeline: 3 }])(
   'a value and its TTL belong together under the limit %j',
   async (limits) => expect(await readFlipped(limits)).toEqual({ states: 2, hasReadApart: false }),
+);
+
+test.each([400, 500, 600, 700, 800, 900, 1100])(
+  'a value and its TTL belong together if turns end within the pipeline, at %i µs a tick',
+  async (tickUs) =>
+    expect(await readFlipped({ tickUs })).toEqual({ states: 2, hasReadApart: false }),
 );
 
 test('it is noted if no transaction can read them together', async () => {

@@ -5,6 +5,7 @@ import { ReplyError, type Reply } from '../../../base/resp/index.ts';
 import { withView } from '../../../base/runtime/index.ts';
 import { Batch } from './batch.ts';
 import { bytesOf, LOST } from './link.ts';
+import { REQUESTS_PER_KEY } from './pace.ts';
 import { isTransient, isUnavailableCommand, type Retry } from './retry.ts';
 import type { Server } from './server.ts';
 
@@ -41,18 +42,14 @@ export class KeyReader {
   /** Whether a key's value and TTL may be from different moments. */
   hasReadApart = false;
   readonly #server: Server;
-  /** What is asked for each key, in order. */
-  readonly #requests: readonly Uint8Array[];
+  readonly #isExact: boolean;
   #assumedBytes = ASSUMED_BYTES;
   #mayUseMulti = true;
 
   constructor(server: Server) {
     this.#server = server;
-    const isExact = Number.parseInt(server.info.get('redis_version') ?? '', 10) >= 7;
-    this.deadlineErrorMs = isExact ? 0 : DEADLINE_ERROR_MS;
-    // A long `DUMP` of cachectl shows the key as of its start, and other clients write before it ends.
-    // A `PTTL` counts from its reply, so it goes last.
-    this.#requests = isExact ? [PEXPIRETIME, DUMP] : [DUMP, PTTL];
+    this.#isExact = Number.parseInt(server.info.get('redis_version') ?? '', 10) >= 7;
+    this.deadlineErrorMs = this.#isExact ? 0 : DEADLINE_ERROR_MS;
   }
 
   /**
@@ -102,12 +99,14 @@ export class KeyReader {
       if (!this.canMeasure) {
         this.#assumedBytes = Math.max(ASSUMED_BYTES, ...replies.map((it) => bytesOf(it).length));
       }
-      const dumpAt = this.#requests.indexOf(DUMP);
+      // If they differ: a long `DUMP` of cachectl shows its start, and a `PTTL` counts from its reply.
+      const timeAt = this.#isExact ? 0 : 2;
       for (let at = 0; at < indexes.length; at++) {
         entry.key.set(keys[indexes[at]]);
+        const first = at * REQUESTS_PER_KEY;
         const waiting = visit(
           indexes[at],
-          this.#fill(entry, replies[2 * at + dumpAt], replies[2 * at + 1 - dumpAt]),
+          this.#fill(entry, replies[first + 1], replies[first + timeAt]),
         );
         if (waiting !== undefined) await waiting;
       }
@@ -146,32 +145,44 @@ export class KeyReader {
     return { indexes: open.splice(0, count), bytes };
   }
 
-  /** Returns two replies for each key: those of `#requests`. */
+  /**
+   * Returns three replies for each key: its expiry time, its value, and its expiry time again. A server
+   * runs other clients' writes between any two requests of a pipeline.
+   */
   async #dump(
     database: number,
     keys: readonly Buffer[],
     indexes: readonly number[],
   ): Promise<Reply[]> {
-    const [first, second] = this.#requests;
-    const batch = new Batch(database, indexes.length * 96);
+    const time = this.#isExact ? PEXPIRETIME : PTTL;
+    const batch = new Batch(database, indexes.length * 144);
     for (const index of indexes) {
-      batch.begin(first, keys[index]);
-      batch.beginAgain(second);
+      batch.begin(time, keys[index]);
+      batch.beginAgain(DUMP);
+      batch.beginAgain(time);
     }
     const pipelines: unknown[] = [];
     const replies = await this.#server.run(batch, { returnsLost: true, pipelines });
     // One at a time, or they would compete for the quota that has separated them.
-    for (let at = 0; at < replies.length; at += 2) {
-      const hasFailed = replies[at] instanceof ReplyError || replies[at + 1] instanceof ReplyError;
-      if (hasFailed || pipelines[at] === pipelines[at + 1]) continue;
-      const both = await this.#reread(batch.slice(at, 2));
+    for (let at = 0; at < replies.length; at += REQUESTS_PER_KEY) {
+      const [before, dump, after] = [replies[at], replies[at + 1], replies[at + 2]];
+      if (before instanceof ReplyError || dump instanceof ReplyError) continue;
+      // Between retries, a key has time to change and to change back.
+      const isTogether = pipelines[at] === pipelines[at + 1] && pipelines[at] === pipelines[at + 2];
+      if (isTogether && this.#isSameDeadline(Number(before), Number(after))) continue;
+      const both = await this.#reread(batch.slice(at + 1, 2));
       if (both === undefined) this.hasReadApart = true;
-      else replies.splice(at, 2, ...both);
+      else replies.splice(at, REQUESTS_PER_KEY, both[1], ...both);
     }
     return replies;
   }
 
-  /** Repeats two requests that a retry has separated, as a transaction, if the server allows that. */
+  #isSameDeadline(before: number, after: number): boolean {
+    if (this.#isExact || before < 0 || after < 0) return before === after;
+    return after <= before && before - after <= DEADLINE_ERROR_MS;
+  }
+
+  /** Repeats two requests as a transaction, if the server allows that. */
   async #reread(pair: Batch): Promise<Reply[] | undefined> {
     const retry = this.#server.retry();
     for (let attempt = 1; ; attempt++) {
@@ -216,7 +227,7 @@ export class KeyReader {
     entry.measureDump(bytes, 0, bytes.length);
     if (time === NO_DEADLINE) return entry;
     const { clock } = this.#server.endpoint.runtime;
-    const baseMs = this.deadlineErrorMs === 0 ? 0 : Math.floor(clock.wallUs() / 1000);
+    const baseMs = this.#isExact ? 0 : Math.floor(clock.wallUs() / 1000);
     entry.expireAt(Number(time) + baseMs);
     return entry;
   }
