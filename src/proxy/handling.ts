@@ -39,6 +39,7 @@ export const HANDLING_RULES: Readonly<Record<ProxyHandling, HandlingRules>> = {
   ...{ blocking: DEDICATED, lease: DEDICATED },
   ...{ 'fan-out': FAN_OUT, kill: FAN_OUT, wait: OF_PRIMARY, randomkey: FAN_OUT },
   info: { ...FAN_OUT, queues: 'always' },
+  'function-stats': { ...FAN_OUT, queues: 'always' },
   ...{ slowlog: FAN_OUT, channels: FAN_OUT },
   ...{ 'config-get': FAN_OUT, 'config-set': FAN_OUT, 'config-resetstat': FAN_OUT },
   ...{ 'script-load': OF_PRIMARY, 'script-exists': OF_PRIMARY, 'script-flush': FAN_OUT },

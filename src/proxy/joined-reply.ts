@@ -137,6 +137,15 @@ const joinOneSuccess: Join = (out, replies) => {
   out.append(busy.find((reply) => !isError(reply)) ?? busy.at(0) ?? replies[0]);
 };
 
+const RUNNING_FUNCTION = /^[*%]\d\r\n\$14\r\nrunning_script\r\n[*%]\d/;
+
+/** For `FUNCTION STATS`: a reply that names a running function, or else the first. */
+export const joinFunctionStats: Join = (out, replies) => {
+  const isRunning = (reply: Uint8Array): boolean =>
+    RUNNING_FUNCTION.test(Buffer.from(reply.subarray(0, 40)).toString('latin1'));
+  out.append(replies.find(isRunning) ?? replies[0]);
+};
+
 /** The RESP type byte of the replies, which must all have the same. */
 function kindOf(replies: readonly Uint8Array[]): number {
   const [[kind]] = replies;

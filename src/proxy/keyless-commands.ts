@@ -85,6 +85,9 @@ export class KeylessCommands {
       case 'kill':
         fanOuts.kill(call, command);
         return;
+      case 'function-stats':
+        fanOuts.functionStats(call, command);
+        return;
       case 'fan-out':
         if (command.isWrite) this.#writeAll(call, command);
         else fanOuts.askAll(call, command);

@@ -51,7 +51,11 @@ export function isStale(fleet: Fleet, shard: Shard, node: NodeId): boolean {
 }
 
 /** Whether a complete replica has just returned, and its primary has yet to report that no write waits long. */
-export function isUnconfirmed(fleet: Fleet, { id, primary }: Shard, node: NodeId): boolean {
+export function isUnconfirmed(
+  fleet: Fleet,
+  { id, primary }: Pick<Shard, 'id' | 'primary'>,
+  node: NodeId,
+): boolean {
   if (primary === null || !fleet.isJustBack(node)) return false;
   const isComplete = fleet.copyOf(node, id)?.isCaughtUp === true;
   return isComplete && fleet.rules.isStale(fleet.copyOf(primary, id)?.lagMs ?? Infinity);

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { asEpoch, asShardId, nodeIdOfName, type NodeId } from '../../model/index.ts';
 import { ClusterState } from './cluster-state.ts';
+import { isUnconfirmed } from './data-path.ts';
 import { unheardFleet } from './fleet.ts';
 import { watchOf, putNode, heartbeatFrom, shardReport, applyTo } from './test-support.ts';
 
@@ -61,6 +62,21 @@ describe('a node that is down', () => {
     put(state, 'b', 'up');
     expect([61, 69, 71].map((seconds) => isGoneAt(watch, seconds))).toEqual([false, false, true]);
   });
+});
+
+test.each([
+  ['has reported no long wait', [shardReport({ role: 'primary' })], false],
+  ['has reported a long wait', [shardReport({ role: 'primary', lagMs: 60_000 })], true],
+  ['has not reported the shard', [], true],
+])('a replica is back, and its primary %s', (_, reports, expected) => {
+  const state = stateOf({ a: 'down', b: 'up' });
+  const heartbeatOf = (id: NodeId) =>
+    heartbeatFrom(id, { shards: id === a ? [shardReport({})] : reports });
+  const watch = watchOf(state, { heartbeatOf });
+  watch.tick(0);
+  put(state, 'a', 'up');
+  const shard = { id: asShardId(0), primary: b };
+  expect(isUnconfirmed(watch.tick(SECOND_US), shard, a)).toBe(expected);
 });
 
 test('a node counts as just back for as long as it was down, up to 3 s', () => {

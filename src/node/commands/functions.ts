@@ -292,6 +292,7 @@ const SUBCOMMANDS: readonly NodeCommand[] = [
     summary: 'Returns the running function, and the number of libraries and functions.',
     complexity: 'O(1)',
     syntax: '',
+    proxy: 'function-stats',
     run: stats,
   }),
   reading({

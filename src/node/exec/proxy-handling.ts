@@ -38,7 +38,7 @@ export type RemoteHandling =
   /** Fan-outs with their own way to ask or to merge, named after their commands. */
   | ('wait' | 'scan' | 'randomkey' | 'info' | 'slowlog' | 'channels')
   | ('config-get' | 'config-set' | 'config-resetstat')
-  | ('script-load' | 'script-exists' | 'script-flush' | 'kill')
+  | ('script-load' | 'script-exists' | 'script-flush' | 'kill' | 'function-stats')
   /** Executed here, and counted or repeated at the proxies that share this one's port. */
   | ('publish' | 'clients' | 'client-list')
   /** A cluster command, which fails because the proxy appears standalone. */

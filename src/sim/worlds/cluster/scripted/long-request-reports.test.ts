@@ -60,9 +60,12 @@ test('CLIENT LIST shows the request that holds a lock, and the one that waits fo
   expect(commands()).toEqual(['eval', 'get']);
 });
 
-test('FUNCTION STATS shows a running function, but not to another tenant', () => {
+test.each([
+  ['at its node', undefined],
+  ['through a proxy', 'x1'],
+])('FUNCTION STATS shows a running function %s, but not to another tenant', (_, host) => {
   const world = new World();
-  const [own, other] = [world.connect('slow'), world.connect('other')];
+  const [own, other] = [world.connect('slow', host), world.connect('other', host)];
   const code = `redis.register_function('long', function(KEYS) ${incr(1)} ${spin(2000)} end)`;
   expect(world.ask(own, ['FUNCTION', 'LOAD', `#!lua name=library\n${code}`])).toBe('library');
   world.begin([['FCALL', 'long', '1', FIRST, 'argument']]);
@@ -73,6 +76,19 @@ test('FUNCTION STATS shows a running function, but not to another tenant', () =>
   expect(world.ask(other, ['FUNCTION', 'STATS'])).toMatch(/^running_script,other,/);
   world.untilEnd();
   expect(world.ask(own, ['FUNCTION', 'STATS'])).toMatch(/^running_script,other,/);
+});
+
+test('FUNCTION STATS through a proxy answers while a node is unreachable, and in a transaction', () => {
+  const world = new World();
+  const client = world.connect('slow', 'x1');
+  const stats = world.ask(client, ['FUNCTION', 'STATS']);
+  expect(stats).toMatch(/libraries_count,0/);
+  expect(world.ask(client, ['MULTI'], ['FUNCTION', 'STATS'], ['EXEC'])).toContain(stats);
+  world.cluster.cutOff('x1', [world.primary]);
+  client.replies.length = 0;
+  client.send(['FUNCTION', 'STATS']);
+  world.cluster.until(() => client.replies.length > 0);
+  expect(client.replies).toEqual([stats]);
 });
 
 const MEMBERS = Array.from({ length: 9000 }, (_, at) => `member${at}`);
