@@ -21,6 +21,8 @@ export class MemoryClaim {
   replacedBytes = 0;
   /** The part of the reservation that others need not leave free, because the request can evict for it. */
   unheldBytes = 0;
+  /** Whether a script may yet use the keys that the reservation would evict. Each one lowers it. */
+  mayPinVictims = false;
   /** Writes that failed although they were allowed to use the headroom. */
   headroomFailures = 0;
   readonly pins = new KeyPins();
@@ -60,6 +62,7 @@ export class MemoryClaim {
     const bytesBefore = pins.bytes;
     pins.add(pinOf(domain, hash), bytes);
     domain.unpinnedBytes -= pins.bytes - bytesBefore;
+    if (this.mayPinVictims) this.#reservedUpTo -= pins.bytes - bytesBefore;
   }
 
   /** The size of the pinned keys, with what a transaction or script has added and removed. */
@@ -154,6 +157,7 @@ export class MemoryClaim {
 
   end(): void {
     this.mayUseHeadroom = this.isSettled = this.isPinning = this.hasSpared = false;
+    this.mayPinVictims = false;
     this.command = this.account = this.#reservedIn = undefined;
     this.unheldBytes = 0;
     this.pins.clear();

@@ -10,7 +10,12 @@
  * - One that is known to have no `denyoom` command may begin within all of the headroom, like a
  *   single command. So a full cache can still be drained, and its locks released.
  */
-import type { Domain, Engine, MemoryClaim } from '../../engine/index.ts';
+import {
+  DEFERRED_BYTES_MAX,
+  type Domain,
+  type Engine,
+  type MemoryClaim,
+} from '../../engine/index.ts';
 import { latin1, type Call } from './call.ts';
 import type { Command } from './command.ts';
 import { ERRORS } from './errors.ts';
@@ -146,9 +151,12 @@ export class MemoryCheck {
     return (script.mayAdd ??= [...latin1(body, 0, body.length).matchAll(CALLS)].some(isAdding));
   }
 
-  #admit({ account }: Domain, bytes: number): void {
+  #admit(domain: Domain, bytes: number): void {
+    const { rules, engine } = this.#node;
     this.#state = 'admitted';
-    if (this.#node.rules.reservesMemory()) this.#claim.reserve(account, bytes);
+    if (rules.reservesMemory()) this.#claim.reserve(domain.account, bytes);
+    if (this.script !== undefined && bytes > DEFERRED_BYTES_MAX)
+      this.#claim.mayPinVictims = !engine.allocator.isFreeFor(domain, bytes);
   }
 
   /** Evicts what earlier requests have borrowed. Call it before a transaction or script looks at a key. */
@@ -191,7 +199,7 @@ export class MemoryCheck {
     this.#claim.mayUseHeadroom = true;
     const layoutBytes = transaction.count * layoutBytesMaxOf(call);
     const isLarge =
-      (bytesMax > smallBytes && (domain.evictsAnyKey || extraBytesMax > 0)) ||
+      (bytesMax > smallBytes && (domain.policyName !== 'noeviction' || extraBytesMax > 0)) ||
       (deniesOom
         ? layoutBytes > smallBytes && layoutBytes > headroomOf(call) / 2
         : layoutBytes > MARGIN_BYTES / 3);
@@ -203,6 +211,7 @@ export class MemoryCheck {
     if (isTight && rules.pinsKeys()) {
       // Without a `denyoom` command, it may reserve all of the headroom.
       this.#claim.isSettled = !deniesOom;
+      this.#claim.mayPinVictims = this.#hasScripts && bytesMax > DEFERRED_BYTES_MAX;
       return false;
     }
     if (deniesOom) this.#admit(domain, isTight ? growthBytes : bytesMax);

@@ -100,3 +100,63 @@ test('scripts in the headroom leave room for keys with a TTL', async () => {
   }
   expect(String(await node.client.ask(...set('last', 600)))).toBe('+OK\r\n');
 });
+
+const LARGE = 'v'.repeat(250_000);
+const OLD = times(56, (at) => `old${at}`);
+const ADDS = "for at, value in ipairs(ARGV) do redis.call('SET', 'new' .. at, value) end";
+const usingAll = (command: string): string[] => [
+  ...['EVAL', `for at = 0, 55 do redis.call('${command}', 'old' .. at) end ${ADDS}`, '0'],
+  ...times(50, () => LARGE),
+];
+/** Each uses all keys with the command, and then adds almost as much. */
+const USES: Record<string, (command: string) => Request[]> = {
+  'a transaction': (command) => [
+    ['MULTI'],
+    ...OLD.map((key) => [command, key]),
+    ...times(50, (at) => ['SET', `new${at}`, LARGE]),
+    ['EXEC'],
+  ],
+  'a script': (command) => [usingAll(command)],
+  'a script in a transaction': (command) => [['MULTI'], usingAll(command), ['EXEC']],
+};
+
+test.each(POLICY_NAMES)(
+  '%s: no request uses the keys that it counts on evicting',
+  async (policy) => {
+    await using node = await start(policy, 16 * MIB);
+    const { arena } = node.engine;
+    const open = arena.openSegment.bind(arena);
+    let peakBytes = 0;
+    vi.spyOn(arena, 'openSegment').mockImplementation((...request) => {
+      peakBytes = Math.max(peakBytes, arena.bytesLive);
+      return open(...request);
+    });
+    for (const [name, use] of Object.entries(USES)) {
+      for (const command of ['PERSIST', 'STRLEN']) {
+        await node.client.ask('FLUSHALL', 'SYNC');
+        await node.client.exchange(OLD.map((key) => ['SET', key, LARGE, 'EX', '600']));
+        peakBytes = 0;
+        const reply = String((await node.client.exchange(use(command))).at(-1));
+        expect.soft(peakBytes, `${name}, ${command}`).toBeLessThan(18 * MIB);
+        expect(reply).toContain('OOM');
+        if (name === 'a transaction') expect(node.domain.volatileItems).toBe(OLD.length);
+      }
+    }
+  },
+);
+
+test.each(VOLATILE)('%s evicts for a large transaction before it begins', async (policy) => {
+  await using node = await start(policy, 16 * MIB);
+  await node.client.exchange(OLD.map((key) => ['SET', key, LARGE, 'EX', '600']));
+  const sets = times(20, (at) => ['SET', `new${at}`, LARGE]);
+  const replies = await node.client.exchange([
+    ['MULTI'],
+    ['DBSIZE'],
+    ...sets,
+    ['DBSIZE'],
+    ['EXEC'],
+  ]);
+  const [before, after] = String(replies.at(-1)).match(/(?<=:)\d+/g) ?? [];
+  expect(Number(before)).toBeLessThan(OLD.length);
+  expect(Number(after) - Number(before)).toBe(sets.length);
+});
