@@ -212,11 +212,12 @@ describe('replica records', () => {
             else if (ref !== 0) domain.policy.adopt?.(ref);
             let copies = 0;
             let all = 0;
-            let volatile = 0;
+            let [volatile, allVolatile] = [0, 0];
             let cursor = 0;
             do {
               cursor = engine.scan(domain, cursor, (found) => {
                 all += engine.arena.recordBytes(found);
+                if (engine.arena.hasDeadline(found)) allVolatile += engine.arena.recordBytes(found);
                 if (engine.arena.isCopy(found)) copies += engine.arena.recordBytes(found);
                 else if (engine.arena.hasDeadline(found))
                   volatile += engine.arena.recordBytes(found);
@@ -224,7 +225,10 @@ describe('replica records', () => {
             } while (cursor !== 0);
             expect(domain.policy.copyBytes).toBe(copies);
             expect(domain.account.bytes).toBe(all);
-            expect(domain.volatileBytes).toBe(volatile);
+            expect([domain.volatileBytes, domain.allVolatileBytes]).toEqual([
+              volatile,
+              allVolatile,
+            ]);
           }
           for (let turn = 0; turn < 100; turn++) engine.maintain(64 * 1024);
           expect(engine.arena.bytesOfCopies).toBe(domain.policy.copyBytes);

@@ -5,6 +5,7 @@ import { Crowding } from './crowding.ts';
 import { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
 import { Engine } from './engine.ts';
+import { POLICY_NAMES } from './policy/index.ts';
 import { sequence, store } from './test-support.ts';
 
 const MIB = 1024 ** 2;
@@ -105,6 +106,27 @@ test.each(['lru', 'volatile-lru'] as const)(
       expect(keys.every((key) => engine.find(domain, key, 0, key.length) !== 0)).toBe(true);
     }
     expect([small.evicted, large.evicted > 300]).toEqual([0, true]);
+  },
+);
+
+test.each(POLICY_NAMES.filter((name) => name.startsWith('volatile')))(
+  'right after a promotion, %s finds the keys with a TTL among permanent ones',
+  (policy) => {
+    let isOwn = false;
+    const engine = new Engine({ memoryBytes: 4 * MIB, random: sequence(1), isOwn: () => isOwn });
+    const domain = engine.addDomain(0, policy);
+    const set = (key: string, hasTtl: boolean): boolean =>
+      store(engine, domain, key, Buffer.alloc(1000), hasTtl ? 2 ** 45 : 0);
+    engine.isApplying = true;
+    for (let at = 0; engine.allocator.hasRoomFor(domain, 2000); at++) set(`old${at}`, at % 3 === 0);
+    engine.isApplying = false;
+    isOwn = true;
+    domain.addCopyBytes(0);
+    expect(domain.evictableBytes / domain.bytes).toBeCloseTo(1 / 3, 1);
+    const permanent = domain.items - domain.volatileItems;
+    for (let at = 0; at < 600; at++)
+      expect(!engine.allocator.isFull(domain) && set(`new${at}`, true)).toBe(true);
+    expect(domain.items - domain.volatileItems).toBe(permanent);
   },
 );
 

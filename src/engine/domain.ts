@@ -57,6 +57,8 @@ export class Domain {
   volatileItems = 0;
   /** The size of those that are not marked as copies. It is kept under any policy, for a change to a `volatile` one. */
   volatileBytes = 0;
+  /** The same with the copies. */
+  allVolatileBytes = 0;
   /** The counts before the running slice of a request: see `node/exec/added-keys.ts`. */
   markedItems = 0;
   markedVolatileItems = 0;
@@ -112,7 +114,7 @@ export class Domain {
     this.ghost.clear();
     this.addBytes(-this.bytes);
     this.payloadBytes = 0;
-    this.volatileItems = this.volatileBytes = 0;
+    this.volatileItems = this.volatileBytes = this.allVolatileBytes = 0;
   }
 
   /** Releases the tables of a removed, empty domain. */
@@ -131,14 +133,18 @@ export class Domain {
   /** Call when an indexed record has changed its size. */
   resized(arena: RecordFields, ref: number, bytesBefore: number, bytesAfter: number): void {
     this.policy.resized(ref, bytesBefore, bytesAfter);
-    if (arena.hasDeadline(ref) && !arena.isCopy(ref))
-      this.volatileBytes += bytesAfter - bytesBefore;
+    if (arena.hasDeadline(ref)) this.#addVolatile(arena, ref, bytesAfter - bytesBefore);
   }
 
   /** Counts a record that has gained a TTL (1), or has lost it or is being removed with it (-1). */
   countVolatile(arena: RecordFields, ref: number, sign: 1 | -1): void {
     this.volatileItems += sign;
-    if (!arena.isCopy(ref)) this.volatileBytes += sign * arena.recordBytes(ref);
+    this.#addVolatile(arena, ref, sign * arena.recordBytes(ref));
+  }
+
+  #addVolatile(arena: RecordFields, ref: number, bytes: number): void {
+    this.allVolatileBytes += bytes;
+    if (!arena.isCopy(ref)) this.volatileBytes += bytes;
   }
 
   addCopyBytes(bytes: number): void {
@@ -161,14 +167,18 @@ export class Domain {
   get evictableBytes(): number {
     if (this.policyName === 'noeviction') return 0;
     if (this.evictsAnyKey) return this.bytes - (this.policy.copyBytes ?? 0) + this.unadoptedBytes;
-    return this.volatileBytes + (this.volatileItems === this.items ? this.unadoptedBytes : 0);
+    const { unadoptedBytes, volatileBytes } = this;
+    if (unadoptedBytes === 0) return volatileBytes;
+    // Keys are spread by hash, so a TTL is as common among these as among all that are marked as copies.
+    const share = (this.allVolatileBytes - volatileBytes) / (this.policy.copyBytes ?? Infinity);
+    return volatileBytes + Math.round(unadoptedBytes * share);
   }
 
   /** Bytes of its own records that the policy is known to keep. */
   get permanentBytes(): number {
     if (this.evictsAnyKey || this.isLeaving) return 0;
-    const unknownBytes = this.policyName === 'noeviction' ? 0 : this.unadoptedBytes;
-    return Math.max(0, this.bytes - (this.copyBytes ?? 0) - this.evictableBytes - unknownBytes);
+    const mayGo = this.policyName === 'noeviction' ? 0 : this.volatileBytes + this.unadoptedBytes;
+    return Math.max(0, this.bytes - (this.copyBytes ?? 0) - mayGo);
   }
 
   /** Restarts the hit rate estimates. The caller moves the records to the new policy. */
