@@ -124,10 +124,15 @@ function replicationLinks(fleet: Fleet): BrokenLink[] {
       if (!isCut && !(shard.replicas.includes(from) && isStale(fleet, shard, from))) continue;
       const key = `${from} ${to}`;
       const { lagMs = Infinity, inSync = Infinity } = found.get(key) ?? {};
+      const reportedMs = fleet.copyOf(from, shard.id)?.lagMs ?? LAG_UNKNOWN_MS;
       found.set(key, {
         from,
         to,
-        lagMs: Math.min(lagMs, fleet.copyOf(from, shard.id)?.lagMs ?? LAG_UNKNOWN_MS),
+        lagMs: Math.min(
+          lagMs,
+          reportedMs + Math.round(fleet.heardAgoMs(from) ?? 0),
+          LAG_UNKNOWN_MS,
+        ),
         inSync: Math.min(inSync, replicasInSync(fleet, shard)),
       });
     }
