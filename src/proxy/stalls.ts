@@ -3,14 +3,14 @@
  *
  * A node executes a large command in steps and serves other connections meanwhile, but it reads
  * nothing more from the command's own. When a connection makes no progress, the proxy sends
- * `CARRY.DETACH` on a spare one. If the node is in such a command, it stops reading the stalled
- * connection for good and says how many requests it has read. The rest were not executed, and are
- * sent again:
+ * `CARRY.DETACH` on a spare one. If the node is in such a command, or in one that waits for another
+ * namespace, it stops reading the stalled connection for good and says how many requests it has read.
+ * The rest were not executed, and are sent again:
  *
  * - those of other clients at once, on the spare connection, which replaces the stalled one;
  * - those of the slow command's client after its reply, so that each client's order is kept.
  *
- * A node that answers `OK` is waiting for replicas or for a namespace's lock, and ends that wait itself.
+ * A node that answers `OK` is still receiving a request, or waits for replicas or this namespace's lock.
  * The connection stays in use, and does not count as silent.
  */
 import { REPLIES } from '../base/resp/index.ts';
@@ -35,8 +35,8 @@ import {
 const STALL_US = 40_000;
 /** The same if it delays no other client. A detached connection has no silence timeout. */
 const STALL_ALONE_US = 1_000_000;
-/** Reports are at most this far apart, which is less than the silence timeout. */
-const BETWEEN_US_MAX = 2_000_000;
+/** Reports are at most this far apart, so that a slow node has several before the silence timeout. */
+const BETWEEN_US_MAX = 1_000_000;
 
 /** Detaching copies the requests behind the slow one, so a long queue first waits as long as that takes. */
 const MOVED_BYTES_A_US = 128;

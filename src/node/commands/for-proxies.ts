@@ -12,11 +12,13 @@ import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
 function detach(call: Call, node: NodeParts): void {
   const session = node.sessions.get(Number(call.text(1)));
-  const reason = session?.blocked?.reason;
-  const isStalled = reason === 'steps' || reason === 'memory' || session?.isDetached === true;
+  const { reason, mayBeOvertaken = false } = session?.blocked?.block ?? {};
+  const isStalled =
+    reason === 'steps' || reason === 'memory' || mayBeOvertaken || session?.isDetached === true;
   if (session?.origin.kind !== 'proxy') call.null();
   else if (isStalled) writeInteger(call.out, session.detach());
   else if (reason === 'namespace' || session.noted.awaitsAck) call.ok();
+  else if (session.input.takeProgress() && session.reader.hasUnfinished) call.ok();
   else call.null();
 }
 
@@ -69,7 +71,7 @@ export const PROXY_COMMANDS: readonly NodeCommand[] = [
       name: CARRY_DETACH,
       arity: 2,
       summary:
-        'For proxies: stops reading a connection that a slow command stalls, and returns how many requests were read. OK: it waits for replicas or a lock.',
+        'For proxies: stops reading a connection that a slow command stalls, and returns how many requests were read. OK: it is receiving a request, or waits for replicas or a lock.',
       syntax: 'client-id',
       complexity: 'O(1)',
     },

@@ -65,6 +65,8 @@ export interface Block {
   readonly reason: BlockReason;
   /** Executed again when the client is resumed. Absent: the caller of `block` writes the reply. */
   readonly request?: RequestArguments;
+  /** Whether it waits for another namespace, so that a proxy's other clients need not wait behind it. */
+  readonly mayBeOvertaken?: boolean;
   /** The memory that the wait takes besides its request. */
   readonly bytes?: number | undefined;
   /** Default: no timeout. */

@@ -10,6 +10,7 @@ export class InputAccount {
   readonly #node: Host;
   #heldBytes = 0;
   #unchargedBytes = 0;
+  #hasReceived = false;
 
   constructor(node: Host) {
     this.#node = node;
@@ -23,6 +24,14 @@ export class InputAccount {
   received(bytes: number): void {
     this.#node.stats.inputBytes += bytes;
     this.#unchargedBytes += bytes;
+    this.#hasReceived = true;
+  }
+
+  /** Whether any input has come since the last call. */
+  takeProgress(): boolean {
+    const hasReceived = this.#hasReceived;
+    this.#hasReceived = false;
+    return hasReceived;
   }
 
   /** Returns the bytes to charge now: all that are uncharged, except those of requests that have yet to be admitted. */

@@ -294,19 +294,19 @@ export class Suspensions {
     const isHeldBack = command.usesKeyspace && this.followers.holdsBack(call, command);
     const isLocked = command.usesKeyspace && this.locks(session);
     const hasNoPlace = command.usesKeyspace && !isLocked && this.#hasNoPlace(session, command);
+    const isOwnWait =
+      command.usesKeyspace && (isHeldBack || isLocked || this.handovers.holdsBack(call, command));
     const mustWait = command.usesKeyspace
-      ? isHeldBack ||
-        isLocked ||
-        hasNoPlace ||
-        this.handovers.holdsBack(call, command) ||
-        this.memory.delays(call, command)
+      ? isOwnWait || hasNoPlace || this.memory.delays(call, command)
       : mayDisturb || this.#wouldDisturb(session, command);
     if (!mustWait) return false;
     // Otherwise the next request of a pipeline, or a busier namespace, would overtake it after every turn.
     if (isHeldBack) this.#keepsPlace.set(session, () => Boolean(this.followers.of(session)));
     else if (hasNoPlace) this.#keepsPlace.set(session, () => this.#hasNoPlace(session, command));
     else this.#keepsPlace.delete(session);
-    session.block({ reason: 'namespace', request: call.keepForExecution() });
+    const isWhole = session.transaction === undefined || command.isExec;
+    const mayBeOvertaken = command.usesKeyspace && !isOwnWait && isWhole;
+    session.block({ reason: 'namespace', request: call.keepForExecution(), mayBeOvertaken });
     return true;
   }
 

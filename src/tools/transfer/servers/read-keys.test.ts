@@ -45,7 +45,7 @@ type Limit = 'maxQps' | 'rate' | 'pipeline' | 'tickUs';
 
 /** Reads keys that a client keeps switching between two states, and returns the states that it saw. */
 async function readFlipped(limits: Partial<Record<Limit, number>>) {
-  const { maxQps, rate, pipeline, tickUs } = limits;
+  const { maxQps, rate, pipeline, tickUs = 0 } = limits;
   const world = new NodeWorld({ tickUs });
   const keys = Array.from({ length: 200 }, (_, at) => `{k}${at}`);
   const writes = [

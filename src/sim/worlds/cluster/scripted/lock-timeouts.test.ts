@@ -7,6 +7,7 @@ import {
   evalOf,
   FIRST,
   spin,
+  withMemory,
   WORK,
   World,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
@@ -105,4 +106,34 @@ test.each([
   disturb(world);
   world.cluster.run(1000);
   expect([world.ask(late, ['INCR', FIRST]), ...early.replies]).toEqual(['3', '2']);
+});
+
+describe('a proxy whose large request arrives slowly', () => {
+  function sending() {
+    const world = new World(withMemory);
+    const { cluster } = world;
+    const client = world.connect('other', 'x1');
+    world.ask(client, ['SET', FIRST, 'v']);
+    const link = cluster.simulation.network.link(
+      cluster.process('x1'),
+      cluster.process(world.primary),
+    );
+    link.bytesPerMs = 400;
+    client.send(['SET', FIRST, 'v'.repeat(3_000_000)]);
+    return { world, client };
+  }
+
+  test('waits while the node receives it', () => {
+    const { world, client } = sending();
+    expect(world.cluster.until(() => client.replies.length > 0)).toBeGreaterThan(5000);
+    expect(client.replies).toEqual(['OK']);
+  });
+
+  test('gives up if the rest does not come', () => {
+    const { world, client } = sending();
+    world.cluster.run(500);
+    loseConnections(world, world.primary, 'x1');
+    world.cluster.run(4900);
+    expect(client.replies).toEqual(['closed']);
+  });
 });
