@@ -7,16 +7,25 @@ import {
   CARRY_PRIMARIES,
   CARRY_SENTINEL,
 } from '../routing/proxied.ts';
+import type { Session } from '../connection/session.ts';
 import type { Call } from '../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../node-parts.ts';
 
+/** For each namespace. Each takes a connection, and the proxy sends all requests behind it again. */
+const OVERTAKEN_MAX = 4;
+
+function mayOvertake({ blocked, namespace }: Session, node: NodeParts): boolean {
+  if (blocked?.block.mayBeOvertaken !== true) return false;
+  const isOvertaken = (it: Session): boolean => it.isDetached && it.namespace === namespace;
+  return [...node.blocked.of('namespace')].filter(isOvertaken).length < OVERTAKEN_MAX;
+}
+
 function detach(call: Call, node: NodeParts): void {
   const session = node.sessions.get(Number(call.text(1)));
-  const { reason, mayBeOvertaken = false } = session?.blocked?.block ?? {};
-  const isStalled =
-    reason === 'steps' || reason === 'memory' || mayBeOvertaken || session?.isDetached === true;
-  if (session?.origin.kind !== 'proxy') call.null();
-  else if (isStalled) writeInteger(call.out, session.detach());
+  if (session?.origin.kind !== 'proxy') return call.null();
+  const reason = session.blocked?.reason;
+  const isStalled = reason === 'steps' || reason === 'memory' || session.isDetached;
+  if (isStalled || mayOvertake(session, node)) writeInteger(call.out, session.detach());
   else if (reason === 'namespace' || session.noted.awaitsAck) call.ok();
   else if (session.input.takeProgress() && session.reader.hasUnfinished) call.ok();
   else call.null();

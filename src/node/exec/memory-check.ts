@@ -209,8 +209,9 @@ export class MemoryCheck {
       (extraBytesMax > headroomOf(call) ||
         !engine.allocator.isFreeFor(domain, bytesMax + layoutBytes));
     if (isTight && rules.pinsKeys()) {
-      // Without a `denyoom` command, it may reserve all of the headroom.
-      this.#claim.isSettled = !deniesOom;
+      // It may reserve all of the headroom without a `denyoom` command, or if keys with a TTL can repay it.
+      const isRepaid = !domain.evictsAnyKey && domain.evictableBytes >= bytesMax;
+      this.#claim.isSettled = !deniesOom || isRepaid;
       this.#claim.mayPinVictims = this.#hasScripts && bytesMax > DEFERRED_BYTES_MAX;
       return false;
     }

@@ -160,3 +160,22 @@ test.each(VOLATILE)('%s evicts for a large transaction before it begins', async 
   expect(Number(before)).toBeLessThan(OLD.length);
   expect(Number(after) - Number(before)).toBe(sets.length);
 });
+
+test.each(VOLATILE)(
+  '%s lends the headroom to a batch on the keys that can repay it',
+  async (policy) => {
+    await using node = await start(policy, 16 * MIB);
+    const [lists, element] = [times(15, (at) => `list${at}`), 'v'.repeat(100_000)];
+    await node.client.exchange(lists.map((key) => ['RPUSH', key, element, element]));
+    for (let at = 0; node.engine.allocator.isFreeFor(node.domain, 200_000); at++)
+      await node.client.ask('SET', `permanent${at}`, element);
+    await node.client.exchange(lists.map((key) => ['EXPIRE', key, '600']));
+    const batch = lists.flatMap((key) => [
+      ['RPOP', key],
+      ['RPUSH', key, element],
+    ]);
+    const reply = String((await node.client.exchange([['MULTI'], ...batch, ['EXEC']])).at(-1));
+    expect(reply.slice(0, 5)).toBe('*30\r\n');
+    expect(reply.includes('OOM')).toBe(false);
+  },
+);

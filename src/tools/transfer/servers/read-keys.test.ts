@@ -15,10 +15,13 @@ function serverOf(world: NodeWorld, rate?: number): Promise<Server> {
   return world.settled(Server.connect({ role: 'source', runtime, seeds, pace, timeoutMs: 5000 }));
 }
 
+const TTL = [['PEXPIREAT', 'key', '9000000']];
+
 test.each([
-  ['has no TTL', [], ['SET', 'key', 'other', 'PXAT', '9000000']],
-  ['has a TTL', [['PEXPIREAT', 'key', '9000000']], ['SET', 'key', 'other']],
-])('a large value that %s is read again if replaced during its DUMP', async (_, ttl, write) => {
+  ['again if it gains a TTL', [], ['SET', 'key', 'other', 'PXAT', '9000000'], [9_000_000, true]],
+  ['again if it loses its TTL', TTL, ['SET', 'key', 'other'], [0, true]],
+  ['once if its TTL is refreshed', TTL, ['PEXPIREAT', 'key', '9500000'], [9_000_000, false]],
+])('a large value is read %s during its DUMP', async (_, ttl, write, expected) => {
   const world = new NodeWorld({ tickUs: 100 });
   world.send(['SADD', 'key', ...MEMBERS], ...ttl);
   world.run(1000);
@@ -38,7 +41,7 @@ test.each([
   }
   world.request(...write);
   await world.settled(reading);
-  expect(read).toEqual([[ttl.length === 0 ? 9_000_000 : 0, true]]);
+  expect(read).toEqual([expected]);
 });
 
 type Limit = 'maxQps' | 'rate' | 'pipeline' | 'tickUs';
@@ -75,7 +78,7 @@ async function readFlipped(limits: Partial<Record<Limit, number>>) {
   return { states: states.size, hasReadApart: reader.hasReadApart };
 }
 
-test.each([{ maxQps: 400 }, { rate: 220 }, { pipeline: 3 }])(
+test.each([{ maxQps: 400 }, { rate: 220 }, { pipeline: 3 }, { pipeline: 2 }])(
   'a value and its TTL belong together under the limit %j',
   async (limits) => expect(await readFlipped(limits)).toEqual({ states: 2, hasReadApart: false }),
 );

@@ -23,6 +23,8 @@ const BATCHES_IN_BUDGET = 4;
 const ASSUMED_BYTES = 256 * 1024;
 /** The maximum error of an expiry time that is computed from a TTL. */
 const DEADLINE_ERROR_MS = 2000;
+/** A TTL is likely to be refreshed during a longer `DUMP`, and a transaction would block the server. */
+const LARGE_BYTES = 128 * 1024;
 /** After this many refusals by `max-pipeline`, the limit is taken to be too low for a transaction. */
 const GUARDED_ATTEMPTS_MAX = 10;
 const TOO_LARGE =
@@ -168,11 +170,15 @@ export class KeyReader {
       const [before, dump, after] = [replies[at], replies[at + 1], replies[at + 2]];
       if (before instanceof ReplyError || dump instanceof ReplyError) continue;
       // Between retries, a key has time to change and to change back.
-      const isTogether = pipelines[at] === pipelines[at + 1] && pipelines[at] === pipelines[at + 2];
-      if (isTogether && this.#isSameDeadline(Number(before), Number(after))) continue;
+      const isWithBefore = pipelines[at + 1] === pipelines[at];
+      const isWithAfter = pipelines[at + 1] === pipelines[at + 2];
+      const [first, last] = [Number(before), Number(after)];
+      if ((isWithBefore || isWithAfter) && this.#isSameDeadline(first, last)) continue;
+      if (isWithBefore && first >= 0 && last >= 0 && bytesOf(dump).length > LARGE_BYTES) continue;
       const both = await this.#reread(batch.slice(at + 1, 2));
-      if (both === undefined) this.hasReadApart = true;
-      else replies.splice(at, REQUESTS_PER_KEY, both[1], ...both);
+      if (both !== undefined) replies.splice(at, REQUESTS_PER_KEY, both[1], ...both);
+      else if (isWithBefore === isWithAfter) this.hasReadApart = true;
+      else replies[at] = replies[at + 2] = isWithBefore ? before : after;
     }
     return replies;
   }

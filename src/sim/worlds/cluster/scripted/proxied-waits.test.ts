@@ -46,3 +46,14 @@ test('small transactions that wait for memory are each executed once, and whole 
   expect(world.ask(reader, ['GET', FIRST])).toBe('90');
   expectUnharmed();
 });
+
+test('many waiting writes take few connections @all', () => {
+  const { world, owner, expectUnharmed } = besideLargest(false);
+  const writers = keysOf(9).map(() => world.connect('other', 'x1'));
+  for (const writer of writers) writer.send(...LARGE_WRITES.SETRANGE);
+  world.cluster.run(2000);
+  expect([owner.replies, [...world.node().blocked.of('namespace')].length]).toEqual([[], 5]);
+  world.cluster.until(() => writers.every(({ replies }) => replies.length > 0));
+  expect(writers.flatMap(({ replies }) => replies)).toEqual(writers.map(() => '16000001'));
+  expectUnharmed();
+});
