@@ -273,9 +273,16 @@ export class FunctionLibraries {
         ? delta
         : { libraries: librariesAfter(current.byName.values(), delta) };
       const call = { tenant: tenant.name, number, before: current.digest, ...change };
+      // The leader does not wait for a member whose lease has lapsed, which may be this one.
+      const finishWhenTaken = (): void => {
+        const isOld = this.#of(number).digest === call.before;
+        if (isOld && runtime.clock.monotonicUs() < untilUs)
+          runtime.timers.after(RETRY_MS, finishWhenTaken);
+        else finish();
+      };
       cluster.link.reports.storeFunctions(call, (outcome) => {
         if (!outcome.ok) finish(replyTo(outcome.error));
-        else if (isStored(outcome.body)) finish();
+        else if (isStored(outcome.body)) finishWhenTaken();
         else runtime.timers.after(RETRY_MS, () => this.#attempt(number));
       });
     }

@@ -99,3 +99,18 @@ test('a change writes little metadata however many libraries there are, and all 
   expect(run.ask('x1', ['FUNCTION', 'FLUSH'])).toBe('OK');
   expect(run.results('f3')).toEqual([NOT_FOUND]);
 });
+
+test.each([1500, 2500, 4000, 7000])(
+  'a proxy that has stalled for %i ms has a library once it confirms it',
+  (ms) => {
+    const run = new Run({ metaPeers: ['m1'] });
+    const client = run.connect('x1');
+    run.run(100);
+    run.process('x1').pause();
+    client.send(loading('f', 1), ['FUNCTION', 'DELETE', 'f']);
+    run.run(ms);
+    run.process('x1').resume();
+    run.until(() => client.replies.length === 2);
+    expect(client.replies).toEqual(['f', 'OK']);
+  },
+);
