@@ -19,7 +19,6 @@ import {
   integerIn,
   joinBy,
   joinChannels,
-  joinFunctionStats,
   isError,
   JoinedReply,
   joinSlowLogs,
@@ -129,10 +128,10 @@ export class FanOuts {
     this.askAll(call, command, { links, join, isOfShards: true });
   }
 
-  /** The script may run on a replica. */
-  kill(call: Call, command: Command): void {
+  /** Asks about a running script, which may hold its namespace's lock, and may be on a replica. */
+  askScripts(call: Call, command: Command, options: Pick<FanOutOptions, 'join'> = {}): void {
     const links = this.#spaces.nodeLinksOf(call.session, true);
-    this.askAll(call, command, { links, isOfNodes: true });
+    this.askAll(call, command, { ...options, links, isOfNodes: true });
   }
 
   /** Those of a recent `WAIT`, if possible: a TLS handshake is costly. */
@@ -338,32 +337,15 @@ export class FanOuts {
 
   /** Merges `PUBSUB` replies of this proxy and all reachable proxies and nodes. */
   channels(call: Call, command: Command): void {
+    const own = answerHere(call, command);
     const { self, nodes } = this.#cluster.routing;
     const others = [...nodes.values()].filter(({ id, state }) => id !== self && state !== 'down');
-    this.#askOthers(call, command, others, this.#spaces.nodeLinksOf(call.session), joinChannels);
-  }
-
-  /** The reply of a reachable node that runs a function, or else this proxy's. */
-  functionStats(call: Call, command: Command): void {
-    const links = this.#spaces.nodeLinksOf(call.session, true);
-    this.#askOthers(call, command, this.#spaces.living, links, joinFunctionStats);
-  }
-
-  /** @param merge gets this proxy's own reply, then those of the others that are no errors */
-  #askOthers(
-    call: Call,
-    command: Command,
-    others: readonly MapNode[],
-    links: NodeLinks,
-    merge: Join,
-  ): void {
-    const own = answerHere(call, command);
     if (isError(own) || others.length === 0) {
       call.out.append(own);
       return;
     }
     const join: Join = (out, replies) => {
-      merge(out, [own, ...replies.filter((reply) => reply[0] === own[0])]);
+      joinChannels(out, [own, ...replies.filter((reply) => reply[0] === own[0])]);
     };
     const { receiver, number } = this.#expect(call);
     const options = {
@@ -375,6 +357,7 @@ export class FanOuts {
       takesErrors: true,
     };
     const joined = new JoinedReply(options);
+    const links = this.#spaces.nodeLinksOf(call.session);
     for (const [part, node] of others.entries()) {
       links.ask(node, (out) => writeRequest(out, call), joined, part);
     }

@@ -2,6 +2,7 @@
 import type { Call, Command, NodeParts, RemoteHandling } from '../node/index.ts';
 import type { Config } from './config.ts';
 import type { FanOuts } from './fan-outs.ts';
+import { joinFunctionStats } from './joined-reply.ts';
 import type { NearCaches } from './near-caches.ts';
 import type { OtherProxies } from './other-proxies.ts';
 import type { Scripts } from './scripts.ts';
@@ -83,10 +84,10 @@ export class KeylessCommands {
         proxies.publish(call, command);
         return;
       case 'kill':
-        fanOuts.kill(call, command);
+        fanOuts.askScripts(call, command);
         return;
       case 'function-stats':
-        fanOuts.functionStats(call, command);
+        fanOuts.askScripts(call, command, { join: joinFunctionStats });
         return;
       case 'fan-out':
         if (command.isWrite) this.#writeAll(call, command);

@@ -78,17 +78,20 @@ test.each([
   expect(world.ask(own, ['FUNCTION', 'STATS'])).toMatch(/^running_script,other,/);
 });
 
-test('FUNCTION STATS through a proxy answers while a node is unreachable, and in a transaction', () => {
+test('FUNCTION STATS through a proxy does not answer for an unreachable node until that is down', () => {
   const world = new World();
   const client = world.connect('slow', 'x1');
   const stats = world.ask(client, ['FUNCTION', 'STATS']);
   expect(stats).toMatch(/libraries_count,0/);
   expect(world.ask(client, ['MULTI'], ['FUNCTION', 'STATS'], ['EXEC'])).toContain(stats);
-  world.cluster.cutOff('x1', [world.primary]);
-  client.replies.length = 0;
+  const heal = world.cluster.cutOff('x1', [world.primary]);
   client.send(['FUNCTION', 'STATS']);
   world.cluster.until(() => client.replies.length > 0);
-  expect(client.replies).toEqual([stats]);
+  expect(client.replies).toEqual(['closed']);
+  heal();
+  const next = world.connect('slow', 'x1');
+  world.cluster.process(world.primary).kill();
+  expect(world.ask(next, ['FUNCTION', 'STATS'])).toBe(stats);
 });
 
 const MEMBERS = Array.from({ length: 9000 }, (_, at) => `member${at}`);
