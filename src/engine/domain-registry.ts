@@ -28,15 +28,17 @@ export class DomainRegistry {
   readonly policyChanges: PolicyChanges;
   readonly #memory: RecordMemory;
   readonly #policies: DomainPolicies;
+  readonly #records: EngineOptions['records'];
   readonly #onRelease: RegistryListener['onRelease'];
 
   constructor(
     memory: RecordMemory,
-    options: Pick<EngineOptions, 'random' | 'isOwn'>,
+    options: Pick<EngineOptions, 'random' | 'isOwn' | 'records'>,
     { removeRecord, onRelease }: RegistryListener,
   ) {
     const { arena, hash } = memory;
     this.#memory = memory;
+    this.#records = options.records;
     this.#onRelease = onRelease;
     this.#policies = new DomainPolicies(memory, this.domains, options);
     this.policyChanges = new PolicyChanges(arena, (ref) => hash.ofRecord(arena, ref));
@@ -49,7 +51,7 @@ export class DomainRegistry {
     this.#numbers.takeId(id);
     const index = this.#newIndex();
     const policy = this.#policies.create(policyName, nowMs);
-    const domain = new Domain(id, index, policy, policyName, account);
+    const domain = new Domain(id, index, policy, policyName, account, this.#records);
     account.open(domain);
     this.#numbers.assign(domain);
     return domain;

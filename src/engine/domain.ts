@@ -19,6 +19,11 @@ const VOLATILE_WITHHELD_BYTES_MIN = 1024 ** 2;
 const evictsAnyKey = (name: PolicyName): boolean =>
   name !== 'noeviction' && !name.startsWith('volatile');
 
+export interface VolatileObserver {
+  /** The records with a TTL have grown by `bytes`, or shrunk, because of this one. */
+  volatileResized?(domain: Domain, ref: number, bytes: number): void;
+}
+
 export class Domain {
   readonly id: number;
   /** Identifies the domain in record headers; see `DomainNumbers`. */
@@ -52,6 +57,8 @@ export class Domain {
   bytes = 0;
   /** Like the account's; undefined if the engine's owner has counted none. */
   copyBytes: number | undefined;
+  /** The part of them that has a TTL. */
+  volatileCopyBytes = 0;
   payloadBytes = 0;
   /** Records with a TTL. */
   volatileItems = 0;
@@ -70,6 +77,7 @@ export class Domain {
   evicted = 0;
   /** Evictions caused by the node's limit rather than the account's. */
   crowdedOut = 0;
+  readonly #observer: VolatileObserver | undefined;
 
   constructor(
     id: number,
@@ -77,7 +85,9 @@ export class Domain {
     policy: EvictionPolicy,
     policyName: PolicyName,
     account: DomainAccount,
+    observer?: VolatileObserver,
   ) {
+    this.#observer = observer;
     this.id = id;
     this.account = account;
     this.index = index;
@@ -145,6 +155,7 @@ export class Domain {
   #addVolatile(arena: RecordFields, ref: number, bytes: number): void {
     this.allVolatileBytes += bytes;
     if (!arena.isCopy(ref)) this.volatileBytes += bytes;
+    this.#observer?.volatileResized?.(this, ref, bytes);
   }
 
   addCopyBytes(bytes: number): void {
@@ -152,10 +163,14 @@ export class Domain {
     this.account.addCopyBytes(bytes);
   }
 
-  /** After a promotion, the node's own records that are still marked as copies. */
+  /** After a promotion, at least this much of what it could evict is still marked as copies. */
   get unadoptedBytes(): number {
-    const { copyBytes } = this;
-    return copyBytes === undefined ? 0 : Math.max(0, (this.policy.copyBytes ?? 0) - copyBytes);
+    return Math.max(0, this.evictableBytes - this.#queuedBytes);
+  }
+
+  /** The records in the eviction order. The marks that decide this follow a change of roles late. */
+  get #queuedBytes(): number {
+    return this.evictsAnyKey ? this.bytes - (this.policy.copyBytes ?? 0) : this.volatileBytes;
   }
 
   countEviction(isNodeFull: boolean): void {
@@ -166,19 +181,16 @@ export class Domain {
   /** Bytes that the policy could evict. Excludes replica records. */
   get evictableBytes(): number {
     if (this.policyName === 'noeviction') return 0;
-    if (this.evictsAnyKey) return this.bytes - (this.policy.copyBytes ?? 0) + this.unadoptedBytes;
-    const { unadoptedBytes, volatileBytes } = this;
-    if (unadoptedBytes === 0) return volatileBytes;
-    // Keys are spread by hash, so a TTL is as common among these as among all that are marked as copies.
-    const share = (this.allVolatileBytes - volatileBytes) / (this.policy.copyBytes ?? Infinity);
-    return volatileBytes + Math.round(unadoptedBytes * share);
+    const { copyBytes } = this;
+    if (copyBytes === undefined) return this.#queuedBytes;
+    if (this.evictsAnyKey) return this.bytes - copyBytes;
+    return this.allVolatileBytes - this.volatileCopyBytes;
   }
 
-  /** Bytes of its own records that the policy is known to keep. */
+  /** Bytes of its own records that the policy keeps. */
   get permanentBytes(): number {
     if (this.evictsAnyKey || this.isLeaving) return 0;
-    const mayGo = this.policyName === 'noeviction' ? 0 : this.volatileBytes + this.unadoptedBytes;
-    return Math.max(0, this.bytes - (this.copyBytes ?? 0) - mayGo);
+    return Math.max(0, this.bytes - (this.copyBytes ?? 0) - this.evictableBytes);
   }
 
   /** Restarts the hit rate estimates. The caller moves the records to the new policy. */

@@ -1,6 +1,6 @@
 /** The engine's options and listeners. */
 import type { Pages, Random } from '../base/runtime/index.ts';
-import type { Domain } from './domain.ts';
+import type { Domain, VolatileObserver } from './domain.ts';
 import type { IsOwn } from './domain-policies.ts';
 import type { MemoryClaim } from './memory-claim.ts';
 
@@ -23,7 +23,7 @@ export type RemovalListener = (
  * Notified of every added and removed record, while the record is readable. Overwriting a value in
  * place keeps the record, and is not reported.
  */
-export interface RecordObserver {
+export interface RecordObserver extends VolatileObserver {
   /** Bytes of the records that other nodes own, even if not yet marked as copies. */
   readonly copyBytes?: number;
   added(domain: Domain, ref: number): void;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { asShardId, changeShards, shardBySlot, slotOfKey, splitShards } from '../../model/index.ts';
-import { Engine, type Domain } from '../../engine/index.ts';
+import { Engine, POLICY_NAMES, type Domain } from '../../engine/index.ts';
 import { idOf, mapOf } from './test-support.ts';
 import { ShardSizes } from './shard-sizes.ts';
 
@@ -49,9 +49,9 @@ function counted(
   domain: Domain,
   shard: number,
   bySlot = BY_SLOT,
-): { items: number; bytes: number } {
+): { items: number; bytes: number; volatileBytes: number } {
   const { arena } = engine;
-  const found = { items: 0, bytes: 0 };
+  const found = { items: 0, bytes: 0, volatileBytes: 0 };
   let cursor = 0;
   do {
     cursor = domain.index.scan(cursor, (ref) => {
@@ -60,6 +60,7 @@ function counted(
       if (bySlot[slot] !== shard) return;
       found.items++;
       found.bytes += arena.recordBytes(ref);
+      if (arena.hasDeadline(ref)) found.volatileBytes += arena.recordBytes(ref);
     });
   } while (cursor !== 0);
   return found;
@@ -77,7 +78,7 @@ test('counts match a full scan after any writes, deletes, expiries, evictions an
       sizes.watch(engine.arena);
       sizes.divide(BY_SLOT, SHARDS);
       engine.nowMs = 1000;
-      const domains = [engine.addDomain(0, 'lru'), engine.addDomain(1, 'tinylfu')];
+      const domains = [engine.addDomain(0, 'lru'), engine.addDomain(1, 'volatile-lru')];
       domains[0].account.bytesMax = 60_000;
       let isLed: readonly boolean[] = [];
       for (const one of steps) {
@@ -119,14 +120,16 @@ test('counts match a full scan after any writes, deletes, expiries, evictions an
         expect(sizes.itemsOf(domains[1], shard)).toBe(other.items);
       }
       for (const domain of domains) {
-        const led = { items: 0, bytes: 0 };
+        const led = { items: 0, bytes: 0, volatileBytes: 0 };
         for (const [shard, is] of isLed.entries()) {
-          const { items, bytes } = counted(engine, domain, shard);
+          const { items, bytes, volatileBytes } = counted(engine, domain, shard);
           if (is) led.items += items;
           if (is) led.bytes += bytes;
+          if (is) led.volatileBytes += volatileBytes;
         }
         expect(sizes.itemsLed(domain)).toBe(led.items);
         expect(domain.account.ownBytes).toBe(led.bytes);
+        expect(domain.evictableBytes).toBe(domain.evictsAnyKey ? led.bytes : led.volatileBytes);
       }
     }),
     { numRuns: 60 },
@@ -158,7 +161,7 @@ test('counts are exact after splits, whatever is written while the records are r
         const sizes = new ShardSizes({ after: (_, callback) => steps.push(callback) });
         const random = { uint32: () => 7, bytes: (length: number) => new Uint8Array(length) };
         const engine = new Engine({ memoryBytes: 16 * 1024 ** 2, random, records: sizes });
-        const domains = [engine.addDomain(0, 'lru'), engine.addDomain(1, 'lru')];
+        const domains = [engine.addDomain(0, 'lru'), engine.addDomain(1, 'volatile-lru')];
         const self = idOf('a');
         let map = mapOf(1, [self]);
         const apply = (next: typeof map): void => {
@@ -170,7 +173,8 @@ test('counts are exact after splits, whatever is written while the records are r
           for (let number = first; number < first + count; number++) {
             const key = Buffer.from(`key ${number}`);
             const ref = engine.find(domain, key, 0, key.length);
-            if (!isRemoval) engine.set(domain, key, 0, key.length, key, 0, first % 5, 0);
+            const deadlineMs = (first + number) % 3 === 0 ? 2 ** 45 : 0;
+            if (!isRemoval) engine.set(domain, key, 0, key.length, key, 0, first % 9, deadlineMs);
             else if (ref !== 0) engine.remove(domain, ref);
           }
         };
@@ -190,6 +194,7 @@ test('counts are exact after splits, whatever is written while the records are r
         while (steps.length > 0) steps.shift()?.();
         const bySlot = shardBySlot(map);
         const ownBytes = [0, 0];
+        let evictableBytes = 0;
         for (const { id, primary } of map.shards) {
           const [one, other] = domains.map((domain) => counted(engine, domain, id, bySlot));
           expect([sizes.items(id), sizes.bytes(id), sizes.itemsOf(domains[0], id)]).toEqual([
@@ -198,10 +203,57 @@ test('counts are exact after splits, whatever is written while the records are r
             one.items,
           ]);
           if (primary === self) [one, other].forEach(({ bytes }, at) => (ownBytes[at] += bytes));
+          if (primary === self) evictableBytes += other.volatileBytes;
         }
         expect(domains.map(({ account }) => account.ownBytes)).toEqual(ownBytes);
+        expect(domains[1].evictableBytes).toBe(evictableBytes);
       },
     ),
     { numRuns: 6 },
   );
 });
+
+test.each(POLICY_NAMES.filter((name) => name !== 'noeviction'))(
+  'as soon as roles change in either direction, %s counts on exactly the keys that it can evict',
+  (policy) => {
+    const roles = fc.array(fc.boolean(), { minLength: SHARDS, maxLength: SHARDS });
+    fc.assert(
+      fc.property(roles, roles, roles, (before, after, hasTtls) => {
+        const sizes = new ShardSizes({ after: () => expect.unreachable() });
+        let isLed = before;
+        const isOwn = (octets: Uint8Array, start: number, length: number): boolean =>
+          isLed[BY_SLOT[slotOfKey(octets, start, start + length)]];
+        const engine = new Engine({
+          memoryBytes: 4 * 1024 ** 2,
+          random: { uint32: () => 7, bytes: (length: number) => new Uint8Array(length) },
+          records: sizes,
+          isOwn: (_, ...key) => isOwn(...key),
+        });
+        const lead = (next: boolean[]): void => {
+          isLed = next;
+          const primaries = isLed.map((is) => idOf(is ? 'a' : 'b'));
+          sizes.lead(mapOf(1, primaries), idOf('a'));
+        };
+        sizes.watch(engine.arena);
+        sizes.divide(BY_SLOT, SHARDS);
+        lead(before);
+        const domain = engine.addDomain(0, policy);
+        const value = new Uint8Array(200);
+        for (let number = 0; number < 400; number++) {
+          const key = Buffer.from(`key ${number}`);
+          const hasTtl = hasTtls[BY_SLOT[slotOfKey(key, 0, key.length)]] && number % 3 === 0;
+          engine.isApplying = !isOwn(key, 0, key.length);
+          engine.set(domain, key, 0, key.length, value, 0, value.length, hasTtl ? 2 ** 45 : 0);
+        }
+        engine.isApplying = false;
+        // No record is marked for its new role yet.
+        lead(after);
+        const { bytes, evictableBytes } = domain;
+        domain.account.bytesMax = 1;
+        engine.allocator.shrink(domain, 1, Infinity);
+        expect(bytes - domain.bytes).toBe(evictableBytes);
+      }),
+      { numRuns: 20 },
+    );
+  },
+);

@@ -28,6 +28,8 @@ interface Sizes {
   readonly bytes: Float64Array;
   /** The part of `bytes` used by collection elements. */
   readonly elementBytes: Float64Array;
+  /** The part of `bytes` that has a TTL. Not kept for the sum. */
+  readonly volatileBytes: Float64Array;
 }
 
 export class ShardSizes implements RecordObserver {
@@ -124,6 +126,9 @@ export class ShardSizes implements RecordObserver {
     const elementBytes = arena.isCollection(ref) ? arena.partBytes(ref) : 0;
     this.#add(domain, from, -1, -bytes, -elementBytes);
     this.#add(domain, to, 1, bytes, elementBytes);
+    if (!arena.hasDeadline(ref)) return;
+    this.#addVolatile(domain, from, -bytes);
+    this.#addVolatile(domain, to, bytes);
   }
 
   /**
@@ -140,11 +145,13 @@ export class ShardSizes implements RecordObserver {
     this.#epochs = shards.map(({ epoch }) => epoch);
     for (const [shard, isNow] of this.#isLed.entries()) {
       if (isNow === (before[shard] ?? false)) continue;
+      const sign = isNow ? -1 : 1;
       for (const own of this.#byDomain) {
-        const bytes = own?.bytes[shard] ?? 0;
-        own?.domain?.addCopyBytes(isNow ? -bytes : bytes);
+        if (own?.domain === undefined) continue;
+        own.domain.addCopyBytes(sign * own.bytes[shard]);
+        own.domain.volatileCopyBytes += sign * own.volatileBytes[shard];
       }
-      this.copyBytes += isNow ? -this.#total.bytes[shard] : this.#total.bytes[shard];
+      this.copyBytes += sign * this.#total.bytes[shard];
     }
     return hasTaken;
   }
@@ -188,6 +195,11 @@ export class ShardSizes implements RecordObserver {
     this.#note(domain, ref, 0, bytes, bytes);
   }
 
+  volatileResized(domain: Domain, ref: number, bytes: number): void {
+    const shard = this.#shardOf(domain, ref);
+    if (shard !== undefined) this.#addVolatile(domain, shard, bytes);
+  }
+
   cleared(domain: Domain): void {
     const sizes = this.#byDomain[domain.id];
     if (sizes === undefined) return;
@@ -197,6 +209,7 @@ export class ShardSizes implements RecordObserver {
       this.#total.elementBytes[shard] -= sizes.elementBytes[shard];
       if (!this.#isLed[shard]) this.#addCopyBytes(domain, -sizes.bytes[shard]);
     }
+    domain.volatileCopyBytes = 0;
     this.#byDomain[domain.id] = undefined;
   }
 
@@ -208,24 +221,34 @@ export class ShardSizes implements RecordObserver {
   }
 
   #note(domain: Domain, ref: number, records: number, bytes: number, elementBytes: number): void {
+    const shard = this.#shardOf(domain, ref);
+    if (shard !== undefined) this.#add(domain, shard, records, bytes, elementBytes);
+  }
+
+  #shardOf(domain: Domain, ref: number): number | undefined {
     const arena = this.#arena;
-    if (arena === undefined || this.#shardBySlot === undefined) return;
+    if (arena === undefined || this.#shardBySlot === undefined) return undefined;
     const start = arena.keyStart(ref);
     const slot = slotIn(domain, arena.octets(ref), start, start + arena.keyLength(ref));
     const recounts = this.#recounts;
-    const shard =
-      recounts.length === 0 ? this.#shardBySlot[slot] : recounts[0].shardOf(domain, ref, slot);
-    this.#add(domain, shard, records, bytes, elementBytes);
+    return recounts.length === 0 ? this.#shardBySlot[slot] : recounts[0].shardOf(domain, ref, slot);
+  }
+
+  #sizesOf(domain: Domain): Sizes {
+    const own = this.#byDomain[domain.id];
+    // The id of a removed domain may have been reused.
+    if (own?.domain === domain) return own;
+    return (this.#byDomain[domain.id] = { domain, ...sizesFor(this.#total.items.length) });
+  }
+
+  #addVolatile(domain: Domain, shard: number, bytes: number): void {
+    this.#sizesOf(domain).volatileBytes[shard] += bytes;
+    if (!this.#isLed[shard]) domain.volatileCopyBytes += bytes;
   }
 
   #add(domain: Domain, shard: number, records: number, bytes: number, elementBytes: number): void {
     const total = this.#total;
-    let own = this.#byDomain[domain.id];
-    // The id of a removed domain may have been reused.
-    if (own?.domain !== domain) {
-      own = { domain, ...sizesFor(total.items.length) };
-      this.#byDomain[domain.id] = own;
-    }
+    const own = this.#sizesOf(domain);
     own.items[shard] += records;
     own.bytes[shard] += bytes;
     total.items[shard] += records;
@@ -243,7 +266,7 @@ export class ShardSizes implements RecordObserver {
 
 function sizesFor(shards: number): Sizes {
   const none = (): Float64Array => new Float64Array(shards);
-  return { items: none(), bytes: none(), elementBytes: none() };
+  return { items: none(), bytes: none(), elementBytes: none(), volatileBytes: none() };
 }
 
 function grown(sizes: Sizes, shards: number): Sizes {
@@ -252,6 +275,7 @@ function grown(sizes: Sizes, shards: number): Sizes {
   larger.items.set(sizes.items);
   larger.bytes.set(sizes.bytes);
   larger.elementBytes.set(sizes.elementBytes);
+  larger.volatileBytes.set(sizes.volatileBytes);
   return larger;
 }
 
