@@ -1,8 +1,16 @@
 /** The status of a node, derived from the store and from the leader's heartbeats. */
 import { describe, expect, test } from 'vitest';
-import { asEpoch, asShardId, nodeIdOfName, type NodeId } from '../../model/index.ts';
+import {
+  asEpoch,
+  asShardId,
+  METADATA_KEYS,
+  nodeIdOfName,
+  shardSlots,
+  type NodeId,
+} from '../../model/index.ts';
+import { put as putRecord } from '../store/test-support.ts';
 import { ClusterState } from './cluster-state.ts';
-import { isUnconfirmed } from './data-path.ts';
+import { brokenLinks, isUnconfirmed } from './data-path.ts';
 import { unheardFleet } from './fleet.ts';
 import { watchOf, putNode, heartbeatFrom, shardReport, applyTo } from './test-support.ts';
 
@@ -77,6 +85,21 @@ test.each([
   put(state, 'a', 'up');
   const shard = { id: asShardId(0), primary: b };
   expect(isUnconfirmed(watch.tick(SECOND_US), shard, a)).toBe(expected);
+});
+
+test("a stalled link's time includes the age of the replica's report", () => {
+  const state = stateOf({ a: 'up', b: 'up' });
+  const shard = { id: 0, ...shardSlots(1)[0], primary: b, replicas: [a], learners: [], epoch: 1 };
+  applyTo(state, [
+    putRecord(METADATA_KEYS.epoch, 1),
+    putRecord(METADATA_KEYS.shard(asShardId(0)), shard),
+  ]);
+  const heartbeatOf = (id: NodeId) =>
+    heartbeatFrom(id, { shards: [shardReport(id === a ? { lagMs: 800 } : { role: 'primary' })] });
+  const linksAfter = (ms: number) =>
+    brokenLinks(watchOf(state, { heartbeatOf, heardAgoMs: () => ms }).tick(0));
+  expect(linksAfter(0)).toEqual([]);
+  expect(linksAfter(1500)).toMatchObject([{ from: 'a', to: 'b', forMs: 2300 }]);
 });
 
 test('a node counts as just back for as long as it was down, up to 3 s', () => {

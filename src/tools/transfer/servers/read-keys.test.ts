@@ -47,7 +47,7 @@ test.each([
 type Limit = 'maxQps' | 'rate' | 'pipeline' | 'tickUs';
 
 /** Reads keys that a client keeps switching between two states, and returns the states that it saw. */
-async function readFlipped(limits: Partial<Record<Limit, number>>) {
+async function readFlipped(limits: Partial<Record<Limit, number>>, version?: string) {
   const { maxQps, rate, pipeline, tickUs = 0 } = limits;
   const world = new NodeWorld({ tickUs });
   const keys = Array.from({ length: 200 }, (_, at) => `{k}${at}`);
@@ -64,6 +64,7 @@ async function readFlipped(limits: Partial<Record<Limit, number>>) {
   }
   const states = new Set<string>();
   let left = keys.length;
+  if (version !== undefined) server.info = new Map([...server.info, ['redis_version', version]]);
   const reader = new KeyReader(server);
   const names = keys.map((key) => Buffer.from(key));
   const reading = reader.read(0, names, (_, entry): undefined => {
@@ -87,6 +88,12 @@ test.each([400, 500, 600, 700, 800, 900, 1100])(
   'a value and its TTL belong together if turns end within the pipeline, at %i µs a tick',
   async (tickUs) =>
     expect(await readFlipped({ tickUs })).toEqual({ states: 2, hasReadApart: false }),
+);
+
+test.each([500, 700, 900])(
+  'a value and its PTTL belong together before Redis 7.0, at %i µs a tick',
+  async (tickUs) =>
+    expect(await readFlipped({ tickUs }, '6.2.0')).toEqual({ states: 2, hasReadApart: false }),
 );
 
 test('it is noted if no transaction can read them together', async () => {
