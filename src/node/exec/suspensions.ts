@@ -138,17 +138,25 @@ export class Suspensions {
   *#thenRepay(work: SuspendedWork): Work {
     const node = this.#node;
     const { slices, session, atomic, domain } = work;
-    const keyspace = node.databases.of(session);
+    const [keyspace, tenant] = [node.databases.of(session), session.namespace?.tenant];
     yield* slices;
     yield* expireLate(node, keyspace, work);
     for (let left = REPAYING_SLICES_MAX; left > 0 && atomic.mayPause; left--) {
       const owing = [...keyspace.values()].find(({ isOwing }) => isOwing);
       if (owing === undefined) break;
       node.beginBatch();
+      this.#applyPolicy(tenant, keyspace);
       node.engine.allocator.repayOthers(owing);
       if (owing.isOwing) yield;
     }
+    this.#applyPolicy(tenant, keyspace);
     yield* node.cluster?.replication.deferred.apply(domain.account) ?? [];
+  }
+
+  /** A change of the policy waits only for the request, whose reservation depends on the old one. */
+  #applyPolicy(tenant: Lock['tenant'], keyspace: Keyspace): void {
+    for (const domain of keyspace.values())
+      if (tenant && !domain.isLeaving) this.#node.engine.setPolicy(domain, tenant.record.policy);
   }
 
   /** Keeps the client's namespace locked until the slices end. It must be `allowed`. */
@@ -219,8 +227,7 @@ export class Suspensions {
     const { tenant, work, keyspace } = lock;
     lock.isReleased = true;
     this.#locks.delete(keyspace);
-    for (const domain of keyspace.values())
-      if (tenant && !domain.isLeaving) node.engine.setPolicy(domain, tenant.record.policy);
+    this.#applyPolicy(tenant, keyspace);
     for (const other of this.#locks.values()) this.#wake(other);
     if (work !== undefined && (work.atomic.budget.hasWritten || lock.syncSinceUs !== undefined)) {
       const limitUs = CATCH_UP_FACTOR * work.tookUs;
