@@ -80,8 +80,11 @@ export class Target {
       this.#tally.warnings.add(message);
       return;
     }
+    const ifLocked = server.isCachectl
+      ? " If the tenant is within its quota, another tenant's long request may have held the node's memory: run the command again."
+      : '';
     throw new CachectlError('ERR_CACHECTL_SERVER', message, {
-      hint: 'Raise its memory limit or quota, or pass --allow-eviction.',
+      hint: `Raise its memory limit or quota, or pass --allow-eviction.${ifLocked}`,
     });
   }
 

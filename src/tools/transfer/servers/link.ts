@@ -13,6 +13,8 @@ export type Request = ReadonlyArray<Uint8Array | string>;
 
 /** The code of a synthetic connection error. No server sends a code in lower case. */
 export const LOST = 'lost';
+/** In the reason of a connection that was given up after the timeout. */
+export const SILENT = 'no reply within';
 
 export const itemsOf = (reply: Reply | undefined): readonly Reply[] => (isList(reply) ? reply : []);
 
@@ -92,7 +94,7 @@ export class ServerLink {
     if (this.#client.isIdle) return;
     const leftMs = this.#timeoutMs - (clock.monotonicUs() - this.#activeUs) / 1000;
     if (leftMs > 0) this.#timer = timers.after(leftMs, () => this.#checkSilence());
-    else this.#client.close(`no reply within ${this.#timeoutMs} ms`);
+    else this.#client.close(`${SILENT} ${this.#timeoutMs} ms`);
   }
 }
 

@@ -2,7 +2,7 @@
 import { CachectlError } from '../../../model/index.ts';
 import type { ReplyError } from '../../../base/resp/index.ts';
 import type { ClientRuntime } from '../../../base/runtime/index.ts';
-import { LOST } from './link.ts';
+import { LOST, SILENT } from './link.ts';
 
 const TRANSIENT: ReadonlySet<string> = new Set([
   ...[LOST, 'MOVED', 'ASK', 'TRYAGAIN', 'CLUSTERDOWN', 'MASTERDOWN', 'LOADING', 'BUSY'],
@@ -43,8 +43,9 @@ export const isFatal = ({ code }: ReplyError): boolean => FATAL.has(code);
 /** @param name the server, such as `the source 10.0.0.5:6379` */
 export function errorOf(name: string, { code, text }: ReplyError): CachectlError {
   if (code === LOST) {
+    const ifBusy = text.includes(SILENT) ? ' If it is only busy, raise --timeout.' : '';
     return new CachectlError('ERR_CACHECTL_CONNECT', `${name}: ${text.slice(LOST.length + 1)}`, {
-      hint: 'Check the address, that the server is running, and whether it uses TLS.',
+      hint: `Check the address, that the server is running, and whether it uses TLS.${ifBusy}`,
     });
   }
   if (code === 'OOM') {
