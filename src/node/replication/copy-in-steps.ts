@@ -24,7 +24,6 @@ export function* copyInSteps(
   const hasRoom = (): boolean =>
     asReplica(engine, () => engine.reserveParts(domain, PIECE_BYTES) && find() !== 0);
   if (!source.next() || find() === 0 || !arena.isCollection(find())) return 0;
-  asReplica(engine, () => removeReplaced(engine, domain, key));
   if (!hasRoom()) return 0;
   let ref = 0;
   function* copy(): Generator<undefined, void> {
@@ -51,12 +50,6 @@ export function* copyInSteps(
     arena.bytesOfKeptCopies -= counted;
   }
   return ref;
-}
-
-/** Frees the value that a copy replaces. The primary has reserved only the difference of their sizes. */
-export function removeReplaced(engine: Engine, domain: Domain, key: Uint8Array): void {
-  const old = engine.findCopy(domain, key, 0, key.length);
-  if (old !== 0) engine.remove(domain, old);
 }
 
 function asReplica<Result>(engine: Engine, act: () => Result): Result {

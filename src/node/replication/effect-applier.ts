@@ -20,7 +20,7 @@ import {
 } from '../../engine/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
 import { slotIn } from '../slots.ts';
-import { copyInSteps, removeReplaced } from './copy-in-steps.ts';
+import { copyInSteps } from './copy-in-steps.ts';
 import { EffectReader } from './effects.ts';
 import type { HeldShard } from './held-shard.ts';
 import { PIECE_BYTES } from './long-block.ts';
@@ -314,7 +314,6 @@ export class EffectApplier {
       ref !== 0 && engine.arena.isCollection(ref) && !(this.#isRenewing && isOutdated(engine, ref));
     const { arena, collections } = engine;
     const isSame = edits.kind === EDIT.same;
-    if (isSame) removeReplaced(engine, domain, effects.subarray(keyStart, valueStart));
     const old = engine.findCopy(domain, effects, nameStart, nameLength);
     const partBytes = isSame && isThere(old) ? arena.partBytes(old) : 0;
     const hasRoom =

@@ -25,7 +25,8 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
   const { collections } = engine;
   if (!call.fitsLimits(2, 0) || !mayCreate(call, node)) return;
   const partBytes = engine.arena.partBytes(pinned(call, source, 1));
-  const growthBytes = Math.max(0, partBytes - sizeAt(call, 2));
+  const replacedBytes = sizeAt(call, 2);
+  const growthBytes = Math.max(0, partBytes - replacedBytes);
   if (
     !(yield* reserveMemory(
       call,
@@ -40,6 +41,11 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
   engine.reserve(domain, call.length(2), RECORD_BYTES);
   const from = pinned(call, source, 1);
   const isByName = canReplicateByName(call, node, from);
+  if (isByName && replacedBytes > 0) {
+    // Only the difference is reserved, so a follower must free the old value first.
+    node.atomic.join();
+    call.replicateOnly(2, 0);
+  }
   const record = engine.allocator.asReserved(() =>
     collections.copyRecord(domain, from, bytes, starts[2], call.length(2)),
   );

@@ -10,6 +10,7 @@ import {
 } from '../../../../../test/harness/simulated/suspended-work.ts';
 import { Parts } from '../../../../engine/collections/index.ts';
 import type { NodeOptions } from '../../../../node/index.ts';
+import { EffectReader } from '../../../../node/replication/effects.ts';
 
 const range = <Item>(length: number, itemOf: (at: number) => Item): Item[] =>
   Array.from({ length }, (_, at) => itemOf(at));
@@ -95,6 +96,29 @@ test('a copy first frees the value that it replaces, so that it needs no room fo
   world.cluster.stepUntil(1, () => replica.engine.findCopy(domain, key, 0, key.length) === 0);
   world.untilReplicated();
   world.expectReplicated();
+});
+
+test('the removal of the value that a copy replaces is an effect, so that replicas of 0.2.0 free it too', () => {
+  const world = new World(roomy);
+  const writer = world.connect('slow');
+  const copy = ['COPY', '{t}source', '{t}copy', 'REPLACE'];
+  world.ask(writer, ranksOf(1000));
+  world.untilReplicated();
+  const { replication } = world.node().cluster ?? assert.fail();
+  const blocks = vi.spyOn(replication.writer, 'endAtomic');
+  const { backlog } = replication.held(world.cluster.shardOf(FIRST).id) ?? assert.fail();
+  const effectsOfCopy = (): string[] => {
+    const [start, reader, effects] = [backlog.end, new EffectReader(), [] as string[]];
+    world.ask(writer, copy);
+    expect(blocks).toHaveLastReturnedWith(backlog.end - start);
+    assert(backlog.read(start));
+    for (let at = backlog.readStart; at < backlog.readEnd;) {
+      at = reader.next(backlog.readBytes, at, backlog.readEnd);
+      effects.push(reader.isRemoval ? 'removal' : 'edit');
+    }
+    return effects;
+  };
+  expect([effectsOfCopy(), effectsOfCopy()]).toEqual([['edit'], ['removal', 'edit']]);
 });
 
 test('a copy whose tenant is deleted meanwhile leaves no memory behind @all', () => {
