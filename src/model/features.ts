@@ -87,6 +87,8 @@ const INTRODUCED_IN = Object.freeze({
   replicaPeaks: 4,
   /** A node tells a proxy that its connection waits for a namespace's lock. */
   lockWaits: 4,
+  /** Replicas extend a large string without room for its old and its new record. */
+  tightStringGrowth: 4,
 });
 
 /** The first version that has the feature. */

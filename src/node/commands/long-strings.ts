@@ -1,6 +1,7 @@
 /** Stores a string that may have many megabytes. */
 import { resizedBytes, setInSteps } from '../../engine/index.ts';
 import type { Call } from '../exec/call.ts';
+import { hasFeature } from '../../model/index.ts';
 import { ERRORS } from '../exec/errors.ts';
 import { sizeAt } from '../exec/growth.ts';
 import { lacksRoom, makeRoom, withRoom } from '../exec/reservations.ts';
@@ -48,9 +49,17 @@ export function extendString(
 }
 
 /** What to evict ahead, with the string's spare capacity; nothing if the command will be refused. */
-function roomToExtend(call: Call, { atomic }: NodeParts, length: number): number {
+function roomToExtend(call: Call, { atomic, cluster }: NodeParts, length: number): number {
   const { arena, allocator } = call.engine;
   const ref = call.find(1);
   const bytes = ref === 0 ? length : resizedBytes(arena, ref, length);
-  return atomic.hasParts || allocator.canEverFit(call.domain, bytes) ? bytes - sizeAt(call, 1) : 0;
+  const growthBytes = bytes - sizeAt(call, 1);
+  // A follower of 0.2.0 drops the key unless it has room for both records.
+  const needsBoth =
+    growthBytes > 0 &&
+    cluster !== undefined &&
+    !hasFeature(cluster.featureVersion, 'tightStringGrowth') &&
+    (cluster.replication.ofSlot(call.slotOf(1))?.followers.size ?? 0) > 0;
+  if (needsBoth && allocator.canHold(call.domain, bytes)) return bytes;
+  return atomic.hasParts || allocator.canEverFit(call.domain, bytes) ? growthBytes : 0;
 }
