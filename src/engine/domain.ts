@@ -33,6 +33,8 @@ export class Domain {
   index: KeyIndex;
   policy: EvictionPolicy;
   policyName: PolicyName;
+  /** If it differs, the policy after its lock. Other namespaces count on that one meanwhile. */
+  wantedPolicyName: PolicyName | undefined;
   /** False for `noeviction` and the `volatile` policies. */
   evictsAnyKey: boolean;
   /** Estimates the hit rate at other capacities. */
@@ -168,9 +170,17 @@ export class Domain {
     return Math.max(0, this.evictableBytes - this.#queuedBytes);
   }
 
+  get #countedPolicyName(): PolicyName {
+    return (this.isLocked ? this.wantedPolicyName : undefined) ?? this.policyName;
+  }
+
+  get #countsAnyKey(): boolean {
+    return this.isLocked ? evictsAnyKey(this.#countedPolicyName) : this.evictsAnyKey;
+  }
+
   /** The records in the eviction order. The marks that decide this follow a change of roles late. */
   get #queuedBytes(): number {
-    return this.evictsAnyKey ? this.bytes - (this.policy.copyBytes ?? 0) : this.volatileBytes;
+    return this.#countsAnyKey ? this.bytes - (this.policy.copyBytes ?? 0) : this.volatileBytes;
   }
 
   countEviction(isNodeFull: boolean): void {
@@ -180,16 +190,16 @@ export class Domain {
 
   /** Bytes that the policy could evict. Excludes replica records. */
   get evictableBytes(): number {
-    if (this.policyName === 'noeviction') return 0;
+    if (this.#countedPolicyName === 'noeviction') return 0;
     const { copyBytes } = this;
     if (copyBytes === undefined) return this.#queuedBytes;
-    if (this.evictsAnyKey) return this.bytes - copyBytes;
+    if (this.#countsAnyKey) return this.bytes - copyBytes;
     return this.allVolatileBytes - this.volatileCopyBytes;
   }
 
   /** Bytes of its own records that the policy keeps. */
   get permanentBytes(): number {
-    if (this.evictsAnyKey || this.isLeaving) return 0;
+    if (this.#countsAnyKey || this.isLeaving) return 0;
     return Math.max(0, this.bytes - (this.copyBytes ?? 0) - this.evictableBytes);
   }
 
@@ -209,8 +219,8 @@ export class Domain {
   /** The withheld bytes, if its policy might have evicted their keys. Which had a TTL is not known. */
   get withheldEvictableBytes(): number {
     const isLikely =
-      this.policyName !== 'noeviction' && this.withheldBytes > VOLATILE_WITHHELD_BYTES_MIN;
-    return this.evictsAnyKey || isLikely ? this.withheldBytes : 0;
+      this.#countedPolicyName !== 'noeviction' && this.withheldBytes > VOLATILE_WITHHELD_BYTES_MIN;
+    return this.#countsAnyKey || isLikely ? this.withheldBytes : 0;
   }
 
   get items(): number {

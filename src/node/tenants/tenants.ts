@@ -326,8 +326,10 @@ export class Tenants {
     } else if (tenant.record.policy !== record.policy) {
       for (const { databases } of tenant.namespaces.values()) {
         // A locked namespace keeps its policy until the lock ends: its reservation depends on that.
-        for (const domain of databases.values())
+        for (const domain of databases.values()) {
+          domain.wantedPolicyName = record.policy;
           if (!domain.isLocked) this.#engine.setPolicy(domain, record.policy);
+        }
       }
     }
     tenant.record = record;
