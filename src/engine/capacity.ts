@@ -138,6 +138,11 @@ export class Capacity {
     return Math.min(this.#parts.budget.headroomLeftBytes(share), account.headroomLeftBytes(share));
   }
 
+  /** Whether `bytes` fit the headroom. A shard that was handed over has left the primaries' part, but not the node. */
+  fitsWithoutEviction(domain: Domain, bytes: number): boolean {
+    return bytes <= this.headroomLeftBytes(domain, 1) && this.#parts.budget.mayOverdraw(bytes);
+  }
+
   /** Whether the running request may fail to get `bytes` more because other namespaces are locked. */
   lacksForLocks(domain: Domain, bytes: number): boolean {
     if (bytes > DEFERRED_BYTES_MAX) return this.lacksMuchForLocks(domain, bytes);

@@ -131,6 +131,19 @@ export class MemoryClaim {
     this.#reservedBytes = bytes;
   }
 
+  /** Gives up a reservation that nothing has used yet. */
+  cancel(): void {
+    this.#reservedIn = undefined;
+  }
+
+  /** The account's size when a transaction or script began, or before a single command freed anything. */
+  bytesBeforeIn(account: DomainAccount): number {
+    if (account === this.account) return this.bytesAtStart;
+    if (account !== this.#reservedIn) return account.ownBytes;
+    const bytesBefore = this.#reservedUpTo - this.#reservedBytes - this.#evictedBytes;
+    return Math.max(account.ownBytes, bytesBefore);
+  }
+
   /** True for a transaction or script from its first write on. */
   get hasReserved(): boolean {
     return this.#reservedIn !== undefined;
@@ -148,7 +161,9 @@ export class MemoryClaim {
   setSuspended(isSuspended: boolean, node: { reservedBytes: number }): void {
     const account = this.#reservedIn;
     if (account === undefined) return;
-    const leftBytes = Math.min(this.#reservedBytes, this.#reservedUpTo - this.#grossBytes(account));
+    // What it has freed is withheld from them anyway.
+    const usedBytes = Math.max(this.#grossBytes(account), this.account ? this.bytesAtStart : 0);
+    const leftBytes = Math.min(this.#reservedBytes, this.#reservedUpTo - usedBytes);
     const change = (isSuspended ? Math.max(0, leftBytes - this.unheldBytes) : 0) - this.#bytesHeld;
     this.#bytesHeld += change;
     account.top.reservedBytes += change;

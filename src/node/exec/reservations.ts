@@ -40,9 +40,16 @@ export function* reserve(
   // That is the node's work, so no time limit may cut a transaction or script for it.
   for (; call.engine.uncoverVictims(domain, bytes); yield) atomic.budget.restartTime();
   while (allocator.expireFor(domain, bytes + allocator.claim.keptBytes)) yield;
+  const isFirst = !allocator.claim.hasReserved;
   if (!allocator.claimBytes(domain, Math.ceil(bytes), certainBytes)) return false;
   for (let freed = STEP_BYTES; freed <= certainBytes; freed += STEP_BYTES) {
-    if (allocator.isFreeFor(domain, certainBytes) || !allocator.makeRoom(domain, freed)) break;
+    if (allocator.isFreeFor(domain, certainBytes)) break;
+    if (!allocator.makeRoom(domain, freed)) {
+      // The keys that it counted on may be in a shard that has been frozen or handed over since.
+      if (!isFirst || allocator.capacity.fitsWithoutEviction(domain, certainBytes)) break;
+      allocator.claim.cancel();
+      return false;
+    }
     yield;
     // A lock may have begun on its victims. After that one it evicts the rest at once.
     if (suspensions.isUsed && (yield* suspensions.memory.awaitRoom(call, certainBytes, true)))
