@@ -74,7 +74,7 @@ export class SuspendedWork {
     const sentStart = command.isBlocking && session.origin.kind === 'proxy' ? 0 : replyStart;
     this.#out.append(out.bytes, 0, sentStart);
     out.exchange(this.#out);
-    this.#pause(atomic.claim.account === account ? atomic.claim.bytesAtStart : account.ownBytes);
+    this.#pause(atomic.claim.bytesBeforeIn(account));
     atomic.settings = { ...node.settings };
     node.context = atomic.another();
     session.block({ reason: 'steps' });

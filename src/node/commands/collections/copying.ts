@@ -25,8 +25,7 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
   const { collections } = engine;
   if (!call.fitsLimits(2, 0) || !mayCreate(call, node)) return;
   const partBytes = engine.arena.partBytes(pinned(call, source, 1));
-  const replacedBytes = sizeAt(call, 2);
-  const growthBytes = Math.max(0, partBytes - replacedBytes);
+  const growthBytes = Math.max(0, partBytes - sizeAt(call, 2));
   if (
     !(yield* reserveMemory(
       call,
@@ -37,15 +36,18 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
   )
     return;
   evictFor(call, growthBytes);
-  const copied = yield* collections.copyParts(pinned(call, source, 1));
+  if (sizeAt(call, 2) > BY_NAME_BYTES) {
+    // Only the difference is reserved, so the old value goes first, also on followers.
+    node.atomic.join();
+    engine.remove(domain, pinned(call, domain, 2));
+    call.replicateOnly(2, 0);
+    const { leftovers } = collections.store;
+    while (!engine.allocator.hasRoomFor(domain, partBytes) && leftovers.reclaim()) yield;
+  }
+  const copied = yield* charged(call, collections.copyParts(pinned(call, source, 1)), partBytes);
   engine.reserve(domain, call.length(2), RECORD_BYTES);
   const from = pinned(call, source, 1);
   const isByName = canReplicateByName(call, node, from);
-  if (isByName && replacedBytes > 0) {
-    // Only the difference is reserved, so a follower must free the old value first.
-    node.atomic.join();
-    call.replicateOnly(2, 0);
-  }
   const record = engine.allocator.asReserved(() =>
     collections.copyRecord(domain, from, bytes, starts[2], call.length(2)),
   );
@@ -54,6 +56,27 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
   else replicateContents(call, 2);
   call.changed(2, pinned(call, domain, 2));
   call.replyInteger(1);
+}
+
+/** Counts the parts of a copy against its database until they have a record, or others would pay for them. */
+function* charged<Result>(call: Call, copying: Work<Result>, partBytes: number): Work<Result> {
+  const { engine, domain } = call;
+  const { arena } = engine;
+  using steps = copying;
+  let chargedBytes = 0;
+  try {
+    for (;;) {
+      const bytesBefore = arena.bytesLive;
+      const next = steps.next();
+      if (next.done === true) return next.value;
+      const bytes = Math.max(0, Math.min(arena.bytesLive - bytesBefore, partBytes - chargedBytes));
+      chargedBytes += bytes;
+      domain.addBytes(bytes);
+      yield;
+    }
+  } finally {
+    domain.addBytes(-chargedBytes);
+  }
 }
 
 /** Moves the collection at key 1 of `source` to the call's database without copying it. Replies with 1. */
