@@ -11,7 +11,7 @@ import { ERRORS } from './errors.ts';
 import { andThen, BYTES_AT_ONCE, ITEMS_AT_ONCE, STEP_BYTES, type Rest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
-type ReservingHost = Pick<WorkHost, 'atomic' | 'suspensions'>;
+type ReservingHost = Pick<WorkHost, 'atomic' | 'suspensions' | 'cluster'>;
 
 /** It may first wait for locks that keep memory from it. Returns false after an error reply. */
 export function* reserveMemory(
@@ -29,7 +29,7 @@ export function* reserveMemory(
 /** The same without a reply, and without waiting first. */
 export function* reserve(
   call: Call,
-  { atomic, suspensions }: ReservingHost,
+  { atomic, suspensions, cluster }: ReservingHost,
   bytes: number,
   certainBytes: number,
 ): Work<boolean> {
@@ -42,11 +42,15 @@ export function* reserve(
   while (allocator.expireFor(domain, bytes + allocator.claim.keptBytes)) yield;
   const isFirst = !allocator.claim.hasReserved;
   if (!allocator.claimBytes(domain, Math.ceil(bytes), certainBytes)) return false;
+  // Only a request's first reservation can still be refused whole.
+  const shards = isFirst && certainBytes >= STEP_BYTES ? cluster?.replication.shards : undefined;
+  const led = [...(shards ?? [])].filter(({ role }) => role === 'primary');
   for (let freed = STEP_BYTES; freed <= certainBytes; freed += STEP_BYTES) {
     if (allocator.isFreeFor(domain, certainBytes)) break;
     if (!allocator.makeRoom(domain, freed)) {
       // The keys that it counted on may be in a shard that has been frozen or handed over since.
-      if (!isFirst || allocator.capacity.fitsWithoutEviction(domain, certainBytes)) break;
+      const isLost = led.some(({ role, isFrozen }) => role !== 'primary' || isFrozen);
+      if (!isLost || allocator.capacity.fitsWithoutEviction(domain, certainBytes)) break;
       allocator.claim.cancel();
       return false;
     }

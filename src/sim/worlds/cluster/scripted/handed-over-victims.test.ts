@@ -25,8 +25,22 @@ test.each(Object.entries(WRITES))('%s is refused whole', (_, requests) => {
   const domain = cluster.tenants.numbered(1) ?? assert.fail();
   const { evicted } = domain;
   assert(evicted > 0);
-  // This is what the eviction sees if their shard is frozen after the tenth key.
-  vi.spyOn(cluster.replication, 'mayEvict').mockImplementation(() => domain.evicted < evicted + 10);
+  const held = cluster.replication.held(world.cluster.shardOf(KEYS[0]).id) ?? assert.fail();
+  // Their shard is frozen after the tenth key.
+  const frozen = vi
+    .spyOn(held, 'isFrozen', 'get')
+    .mockImplementation(() => domain.evicted >= evicted + 10);
   expect(world.ask(writer, ...requests)).toMatch(/^-?(EXECABORT.*)?OOM/);
+  frozen.mockRestore();
   expect(world.ask(writer, ['EXISTS', ...KEYS])).toBe('0');
+});
+
+test('a write that becomes the heaviest tenant while it evicts another is not refused', () => {
+  const world = new World(roomy);
+  update(world, 'slow', { policy: 'noeviction' });
+  const [writer, other] = [world.connect('slow'), world.connect('other')];
+  for (const key of keysOf(130)) world.ask(writer, ['SET', key, VALUE]);
+  for (const key of keysOf(200)) world.ask(other, ['SET', key, VALUE]);
+  const keys = KEYS.slice(0, 110);
+  expect(world.ask(writer, ['MSET', ...keys.flatMap((key) => [key, VALUE])])).toBe('OK');
 });
