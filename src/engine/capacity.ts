@@ -138,9 +138,14 @@ export class Capacity {
     return Math.min(this.#parts.budget.headroomLeftBytes(share), account.headroomLeftBytes(share));
   }
 
+  /** Whether the node could hold `bytes` more as a replica, without evicting. Quotas do not apply to that. */
+  fitsAsCopy(bytes: number): boolean {
+    return this.#parts.budget.mayOverdraw(bytes);
+  }
+
   /** Whether `bytes` fit the headroom. A shard that was handed over has left the primaries' part, but not the node. */
   fitsWithoutEviction(domain: Domain, bytes: number): boolean {
-    return bytes <= this.headroomLeftBytes(domain, 1) && this.#parts.budget.mayOverdraw(bytes);
+    return bytes <= this.headroomLeftBytes(domain, 1) && this.fitsAsCopy(bytes);
   }
 
   /** Whether the running request may fail to get `bytes` more because other namespaces are locked. */

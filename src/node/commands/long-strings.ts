@@ -8,6 +8,9 @@ import { lacksRoom, makeRoom, withRoom } from '../exec/reservations.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { BYTES_AT_ONCE, STEP_BYTES, type Rest, type Work } from '../exec/work.ts';
 
+/** A follower may have less free memory than this node. */
+const FOLLOWER_MARGIN = 1.5;
+
 /** Stores the value at the key in an argument, and replies: with `OK`, unless `reply` is given. */
 export function* storeString(
   call: Call,
@@ -59,7 +62,19 @@ function roomToExtend(call: Call, { atomic, cluster }: NodeParts, length: number
     growthBytes > 0 &&
     cluster !== undefined &&
     !hasFeature(cluster.featureVersion, 'tightStringGrowth') &&
-    (cluster.replication.ofSlot(call.slotOf(1))?.followers.size ?? 0) > 0;
-  if (needsBoth && allocator.canHold(call.domain, bytes)) return bytes;
+    (cluster.replication.ofSlot(call.slotOf(1))?.followers.size ?? 0) > 0 &&
+    !allocator.capacity.fitsAsCopy(FOLLOWER_MARGIN * bytes);
+  if (needsBoth && fitsBeside(call, bytes)) return bytes;
   return atomic.hasParts || allocator.canEverFit(call.domain, bytes) ? growthBytes : 0;
+}
+
+/** Whether eviction can make room for `bytes` while the string at key 1 stays. */
+function fitsBeside(call: Call, bytes: number): boolean {
+  const { domain } = call;
+  const { allocator } = call.engine;
+  const bothBytes = bytes + sizeAt(call, 1);
+  if (!allocator.canEverFit(domain, bothBytes) || allocator.capacity.cannotStay(domain, bothBytes))
+    return false;
+  allocator.claim.pinCommandKeys();
+  return allocator.canHold(domain, bytes);
 }
