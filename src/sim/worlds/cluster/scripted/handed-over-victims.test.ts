@@ -39,8 +39,10 @@ test('a write that becomes the heaviest tenant while it evicts another is not re
   const world = new World(roomy);
   update(world, 'slow', { policy: 'noeviction' });
   const [writer, other] = [world.connect('slow'), world.connect('other')];
-  for (const key of keysOf(130)) world.ask(writer, ['SET', key, VALUE]);
-  for (const key of keysOf(200)) world.ask(other, ['SET', key, VALUE]);
-  const keys = KEYS.slice(0, 110);
-  expect(world.ask(writer, ['MSET', ...keys.flatMap((key) => [key, VALUE])])).toBe('OK');
+  for (const key of keysOf(640)) world.ask(other, ['SET', key, VALUE]);
+  const capacity = Number(world.ask(other, ['EXISTS', ...keysOf(640)]));
+  expect(capacity).toBeLessThan(640);
+  for (const key of keysOf(Math.round(0.44 * capacity))) world.ask(writer, ['SET', key, VALUE]);
+  const pairs = keysOf(Math.round(0.42 * capacity)).flatMap((key) => [`${key}new`, VALUE]);
+  expect(world.ask(writer, ['MSET', ...pairs])).toBe('OK');
 });
