@@ -33,7 +33,7 @@ export interface Items {
   readonly together?: number;
 }
 
-type ItemsHost = Pick<WorkHost, 'atomic' | 'clientMemory' | 'suspensions'>;
+type ItemsHost = Pick<WorkHost, 'atomic' | 'clientMemory' | 'suspensions' | 'cluster'>;
 
 /** `from` and `to` are argument indexes. */
 export interface ItemCommand<Node, Options extends Items> {

@@ -23,7 +23,7 @@ import { storedBy, trimmedBy } from './trimmed-items.ts';
 import { STEP_ITEMS, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
-type NeedsHost = CommandHost & QueuedDatabasesHost & Pick<WorkHost, 'suspensions'>;
+type NeedsHost = CommandHost & QueuedDatabasesHost & Pick<WorkHost, 'suspensions' | 'cluster'>;
 
 interface Needs extends Reservation {
   /** Whether measuring can lower it. */

@@ -21,7 +21,7 @@ const WRITES = {
 
 /** Extends the string, and returns how many bytes that has evicted. All shards have `keyCount` keys. */
 function evictedBy(
-  requests: string[][],
+  requests: ReadonlyArray<readonly string[]>,
   version: number,
   keyCount: number,
   length = LENGTH,
