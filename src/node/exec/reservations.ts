@@ -42,8 +42,9 @@ export function* reserve(
   while (allocator.expireFor(domain, bytes + allocator.claim.keptBytes)) yield;
   const isFirst = !allocator.claim.hasReserved;
   if (!allocator.claimBytes(domain, Math.ceil(bytes), certainBytes)) return false;
+  if (certainBytes < STEP_BYTES) return true;
   // Only a request's first reservation can still be refused whole.
-  const shards = isFirst && certainBytes >= STEP_BYTES ? cluster?.replication.shards : undefined;
+  const shards = isFirst ? cluster?.replication.shards : undefined;
   const led = [...(shards ?? [])].filter(({ role }) => role === 'primary');
   for (let freed = STEP_BYTES; freed <= certainBytes; freed += STEP_BYTES) {
     if (allocator.isFreeFor(domain, certainBytes)) break;

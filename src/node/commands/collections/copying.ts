@@ -44,7 +44,8 @@ export function* copyCollection(call: Call, node: NodeParts, source: Domain): Wo
     const { leftovers } = collections.store;
     while (!engine.allocator.hasRoomFor(domain, partBytes) && leftovers.reclaim()) yield;
   }
-  const copied = yield* charged(call, collections.copyParts(pinned(call, source, 1)), partBytes);
+  const copying = collections.copyParts(pinned(call, source, 1));
+  const copied = yield* partBytes > BY_NAME_BYTES ? charged(call, copying, partBytes) : copying;
   engine.reserve(domain, call.length(2), RECORD_BYTES);
   const from = pinned(call, source, 1);
   const isByName = canReplicateByName(call, node, from);

@@ -45,6 +45,7 @@ test.each(Object.entries(CASES))('%s', (_, { exists, requests }) => {
   world.untilEnd();
   expect(writer.replies.at(-1)).toMatch(/^(1|1,1)$/);
   expect(rooms.length).toBeGreaterThan(5);
+  expect(roomOfOther()).toBeGreaterThan(2);
   expect(rooms.filter((it) => Math.abs(it - roomOfOther()) > 1)).toEqual([]);
   world.untilReplicated();
   world.expectReplicated();

@@ -1,4 +1,4 @@
-/** A large write counts on evicting the keys of another shard, which its node hands over meanwhile. */
+/** A large write loses the keys that it counts on evicting, because their shard is frozen meanwhile. */
 import assert from 'node:assert/strict';
 import { expect, test, vi } from 'vitest';
 import {
