@@ -21,7 +21,9 @@ function advisedIn(buffer: ArrayBuffer): number[][] {
 it.runIf(hasHugePages)(
   'marks only whole huge pages of the filled part, and changes no byte',
   () => {
-    const buffer = new ArrayBuffer(64 * MIB);
+    // A resizable buffer has a new mapping. Memory from `malloc` may keep an earlier test's advice.
+    const buffer = new ArrayBuffer(64 * MIB, { maxByteLength: 64 * MIB });
+    expect(advisedIn(buffer)).toEqual([]);
     const written = Buffer.from(buffer, 0, 9 * MIB).fill(7);
     pages.filled(buffer, written.length);
     const [[start, end], ...others] = advisedIn(buffer);
