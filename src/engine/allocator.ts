@@ -198,12 +198,12 @@ export class Allocator {
     domain.withheldBytes = bytes;
   }
 
-  /** Evicts until `bytes` are free, ahead of the writes. False if there are no more victims. */
+  /** Evicts until `bytes` are free, ahead of the writes. False if they do not even fit the headroom. */
   makeRoom(domain: Domain, bytes: number): boolean {
     this.#isMakingRoom = true;
     const isDone = this.shrink(domain, bytes, TURNS_A_WRITE);
     this.#isMakingRoom = false;
-    return isDone;
+    return isDone || this.capacity.fitsWithoutEviction(domain, bytes);
   }
 
   /** Evicts for what earlier requests have borrowed. Call it between requests. */
@@ -384,7 +384,8 @@ export class Allocator {
       checked = victim;
       const source = victim.isLocked ? domain : victim;
       if (this.#evictor.evictOne(source, isNodeFull) || this.#evictor.evictForCopy(bytes)) continue;
-      return engine.isApplying && this.#overdraws(domain, bytes);
+      if (engine.isApplying) return this.#overdraws(domain, bytes);
+      if (!isNodeFull || !this.#evictor.evictForReserved(domain, bytes)) return false;
     }
     return true;
   }
@@ -448,6 +449,8 @@ export class Allocator {
     if (this.#isReserved || this.claim.covers(domain.account, bytes)) return false;
     this.claim.pinCommandKeys();
     const { capacity, claim } = this;
+    const headroomBytes = claim.mayUseHeadroom ? capacity.headroomLeftBytes(domain, 1) : 0;
+    if (capacity.exceedsShare(domain, bytes, headroomBytes + claim.replacedBytes)) return true;
     // It may replace what is pinned.
     return (
       capacity.exceedsWithPins(domain, bytes) || this.#cannotStay(domain, bytes - claim.pinnedBytes)
@@ -470,6 +473,7 @@ export class Allocator {
     const victim = this.#evictor.victimFor(domain, bytes);
     const isOfTenant = victim.account.top === account.top;
     if (isOwnFull && !isOfTenant) return false;
+    if (this.capacity.exceedsShare(domain, bytes, this.#parts.removal.bytes)) return false;
     if (victim.account === account || repayableBytesOf(victim) < bytes) {
       if (isOfTenant) return this.capacity.fitsWithSiblings(domain, bytes);
       return this.#crowding.payableFor(account.top, bytes) >= bytes;

@@ -75,6 +75,24 @@ export class Capacity {
     );
   }
 
+  /**
+   * Whether a large write that cannot evict at will needs more than its tenant's keys with a TTL, and what
+   * heavier tenants would give up. A request that has written may exceed that, and so may one beside a lock.
+   *
+   * @param otherBytes what else it can have
+   */
+  exceedsShare(domain: Domain, bytes: number, otherBytes: number): boolean {
+    const { host, budget } = this.#parts;
+    if (bytes <= DEFERRED_BYTES_MAX || domain.evictsAnyKey || host.context.claim.isSettled)
+      return false;
+    const { account } = domain;
+    const { top } = account;
+    if (this.#crowding.lockedFor(top) !== NONE_LOCKED) return false;
+    const ownBytes = this.unpinnedBytes(domain) + top.evictableBytes - account.evictableBytes;
+    const payableBytes = this.#crowding.payableFor(top, -ownBytes);
+    return budget.isFullFor(bytes - ownBytes - payableBytes - otherBytes, false);
+  }
+
   /** Whether `bytes` more fit by eviction and in the rest of the headroom. */
   fitsAllHeadroom(domain: Domain, bytes: number): boolean {
     if (domain.evictsAnyKey) return !this.exceedsWithPins(domain, bytes, 1);

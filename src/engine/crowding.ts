@@ -81,6 +81,13 @@ export class Crowding {
     return largestOf(account.domains);
   }
 
+  /** The domain to evict from in place of a tenant that cannot pay. Never one within its quota. */
+  victimBeside(writer: DomainAccount): Domain | undefined {
+    const heaviest = this.#findHeaviest(undefined, writer);
+    if (heaviest === undefined || this.#isEntitled(heaviest)) return undefined;
+    return largestOf(heaviest.domains);
+  }
+
   /** Whether the tenant does not pay for those without a limit, even if nobody else can. */
   spares(tenant: DomainAccount | undefined, bytes: number): boolean {
     return tenant !== undefined && bytes >= this.#sparedFromBytes && this.#isEntitled(tenant);
@@ -287,7 +294,10 @@ export class Crowding {
   }
 
   /** Among the tenants that can pay, and the writer. */
-  #findHeaviest<Writer extends DomainAccount | undefined>(writer: Writer): DomainAccount | Writer {
+  #findHeaviest<Writer extends DomainAccount | undefined>(
+    writer: Writer,
+    excluded?: DomainAccount,
+  ): DomainAccount | Writer {
     const accounts = this.#scan();
     let furthest: DomainAccount | Writer = writer;
     let part = writer === undefined ? -1 : this.#partOf(writer) * SLACK;
@@ -295,7 +305,7 @@ export class Crowding {
     for (const account of accounts) {
       const isEntitled = this.#isEntitled(account);
       const isHeavier = isEntitled === wasEntitled ? this.#partOf(account) > part : wasEntitled;
-      if (isHeavier && this.#canPay(account))
+      if (isHeavier && account !== excluded && this.#canPay(account))
         [furthest, part, wasEntitled] = [account, this.#partOf(account), isEntitled];
     }
     return furthest;

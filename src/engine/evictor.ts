@@ -9,6 +9,8 @@ import type { UnpinnedVictims } from './unpinned-victims.ts';
 
 /** Limit on replica records skipped in search of a victim for a replicated write. */
 const COPIES_SKIPPED_MAX = 100;
+/** Evicted at a time in place of a writer's tenant, because choosing that victim scans all tenants. */
+const INSTEAD_BYTES = 64 * 1024;
 
 export interface EvictorParts {
   /** Has the claim of the running request. */
@@ -54,6 +56,21 @@ export class Evictor {
     if (locked === undefined || !budget.mayOverdraw(bytes)) return this.evictOne(domain, true);
     locked.isOwing = true;
     return false;
+  }
+
+  /**
+   * Evicts from other tenants what a reserved write would add beyond the node's headroom. Call it if its
+   * own tenant should pay, and cannot. Returns whether it evicted anything.
+   */
+  evictForReserved({ account }: Domain, bytes: number): boolean {
+    const { budget, host } = this.#parts;
+    if (!host.context.claim.covers(account, bytes) || bytes <= budget.headroomLeftBytes(1))
+      return false;
+    const victim = this.#crowding.victimBeside(account.top);
+    if (victim === undefined) return false;
+    const bytesBefore = victim.account.bytes;
+    this.evictBytes(victim, INSTEAD_BYTES);
+    return victim.account.bytes < bytesBefore;
   }
 
   evictBytes(domain: Domain, bytes: number): boolean {

@@ -51,7 +51,7 @@ export function* reserve(
     if (!allocator.makeRoom(domain, freed)) {
       // The keys that it counted on may be in a shard that has been frozen or handed over since.
       const isLost = led.some(({ role, isFrozen }) => role !== 'primary' || isFrozen);
-      if (!isLost || allocator.capacity.fitsWithoutEviction(domain, certainBytes)) break;
+      if (!isLost) break;
       allocator.claim.cancel();
       return false;
     }

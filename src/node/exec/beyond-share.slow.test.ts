@@ -1,0 +1,132 @@
+/** A large write that takes its tenant beyond its share is refused without evictions, or stays within the headroom. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { EFFORT, runs } from '../../../test/harness/effort.ts';
+import type { Request } from '../../../test/harness/simulated/client.ts';
+import {
+  COMMANDS,
+  KEY,
+  KEYS_A_MB,
+  MB,
+  range,
+  VALUE,
+  WAYS,
+  World,
+} from '../../../test/harness/simulated/shared-node.ts';
+import type { Tenant } from '../../model/index.ts';
+
+const NODE_MB = 24;
+/** Nearly all that fits. */
+const FILLED_MB = 22;
+const SOURCE = '{a}source';
+
+const fieldsOf = (key: string, count: number): Request[] =>
+  range(count, (at) => ['HSET', key, `own${at}`, VALUE]);
+
+/** What the writer holds before. */
+const HOLDINGS: Record<string, (count: number) => Request[]> = {
+  permanent: (count) => range(count, (at) => ['SET', `{a}own${at}`, VALUE]),
+  expiring: (count) => range(count, (at) => ['SET', `{a}own${at}`, VALUE, 'EX', '9999']),
+  target: (count) => fieldsOf(KEY, count),
+  source: (count) => fieldsOf(SOURCE, count),
+};
+
+interface Case {
+  readonly policy: Tenant['policy'];
+  readonly holding: string;
+  readonly ownMb: number;
+  readonly quotaMb?: number | undefined;
+  readonly neighbors: number;
+  /** Their quotas together. */
+  readonly entitledMb?: number | undefined;
+  readonly way: string;
+  readonly command: string;
+  readonly mb: number;
+}
+
+const quotaOf = (mb: number | undefined, parts = 1): Partial<Tenant> =>
+  mb === undefined ? {} : { maxMemoryBytes: Math.floor((mb * MB) / parts) };
+
+function requestOf({ holding, command, mb }: Case): Request {
+  if (holding === 'source') return ['COPY', SOURCE, KEY];
+  return COMMANDS[holding === 'target' ? 'HSET' : command](mb * KEYS_A_MB);
+}
+
+/** Returns whether the write was stored. */
+function check(it: Case): boolean {
+  const { policy, neighbors, ownMb, entitledMb } = it;
+  const world = new World(
+    { policy, ...quotaOf(it.quotaMb) },
+    1,
+    neighbors,
+    quotaOf(entitledMb, neighbors),
+  );
+  const { engine } = world.cacheNode;
+  const writer = world.client('shop');
+  const others = range(neighbors, (at) => world.client(`t${at}`));
+  const heldMb = (): number =>
+    others.reduce((sum, other) => sum + Number(world.replies(other, [['DBSIZE']])), 0) / KEYS_A_MB;
+  world.replies(writer, HOLDINGS[it.holding](ownMb * KEYS_A_MB));
+  for (const other of others) world.fill(other, (FILLED_MB - ownMb) / neighbors);
+  world.run(100);
+  expect(world.shop.keyCounts().evicted).toBe(0);
+  const beforeMb = heldMb();
+
+  const requests = WAYS[it.way](requestOf(it));
+  let peakBytes = 0;
+  writer.send(...requests);
+  world.until(() => {
+    peakBytes = Math.max(peakBytes, engine.usedBytes);
+    return writer.replies.length === requests.length;
+  });
+  const isStored = !writer.replies.join().includes('OOM');
+  world.run(300);
+
+  expect(peakBytes / MB).toBeLessThan(NODE_MB * (9 / 8));
+  const isSpared = it.quotaMb === undefined && (entitledMb ?? Infinity) < NODE_MB * (3 / 4);
+  if (!isStored || isSpared) expect(beforeMb - heldMb()).toBeLessThan(0.25);
+  return isStored;
+}
+
+const either = <Item>(arbitrary: fc.Arbitrary<Item>) =>
+  fc.option(arbitrary, { nil: undefined, freq: 2 });
+
+test('in generated cases', () => {
+  const cases = fc.record({
+    policy: fc.constantFrom('noeviction', 'volatile-lru', 'lru', 'tinylfu'),
+    holding: fc.constantFrom(...Object.keys(HOLDINGS)),
+    ownMb: fc.integer({ min: 0, max: 11 }),
+    quotaMb: either(fc.constantFrom(16, 30)),
+    neighbors: fc.integer({ min: 1, max: 3 }),
+    entitledMb: either(fc.constantFrom(15, 30)),
+    way: fc.constantFrom(...Object.keys(WAYS)),
+    command: fc.constantFrom(...Object.keys(COMMANDS)),
+    mb: fc.integer({ min: 2, max: 20 }),
+  });
+  fc.assert(
+    fc.property(cases, (it) => void check(it)),
+    { numRuns: runs(50) * EFFORT, unbiased: true },
+  );
+});
+
+test.each(Object.keys(WAYS))(
+  '%s, a tenant that cannot evict gets only what a heavier one would give up',
+  (way) => {
+    for (const command of ['SET', 'MSET']) {
+      const it = {
+        policy: 'noeviction',
+        holding: 'permanent',
+        ownMb: 6,
+        neighbors: 1,
+        way,
+        command,
+      } as const;
+      expect([9, 14].map((mb) => check({ ...it, mb }))).toEqual([true, false]);
+    }
+  },
+);
+
+test.each(Object.keys(WAYS))('%s, a tenant that evicts can extend its only key', (way) => {
+  const it = { policy: 'lru', holding: 'target', ownMb: 6, neighbors: 3, command: 'HSET' } as const;
+  expect(check({ ...it, way, mb: 12 })).toBe(true);
+});
