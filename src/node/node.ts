@@ -289,9 +289,7 @@ export class CacheNode implements NodeParts {
     this.clientMemory.checkInput();
     this.clientMemory.checkUnread();
     this.updateTiming();
-    if (this.engine.memoryBytes !== settings.memoryBytes) {
-      this.engine.setMemoryBytes(settings.memoryBytes);
-    }
+    this.suspensions.applyMemoryLimit();
     this.tracking.tidy();
     if (this.cluster !== undefined) return;
     for (const domain of this.databases.default.values()) {

@@ -26,6 +26,7 @@ interface OwnHost {
   readonly settings: NodeSettings;
   readonly out: OutputBuffer;
   readonly turn: Turn;
+  readonly housekeeping: { wake(): void };
   readonly blocked: BlockedClients<Session>;
   readonly clientMemory: ClientMemory;
   readonly workingMemory: { weightFor(tenant: object | undefined): number };

@@ -1,4 +1,4 @@
-/** A policy that is set during a lock decides what is evicted by others, and after the lock. */
+/** A policy that is set during a lock decides what is evicted by others, and after the lock. A lower limit waits too. */
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import {
@@ -9,7 +9,7 @@ import {
   update,
   VALUE,
 } from '../../../../../test/harness/simulated/locked-memory.ts';
-import { WORK, World } from '../../../../../test/harness/simulated/suspended-work.ts';
+import { evalOf, spin, WORK, World } from '../../../../../test/harness/simulated/suspended-work.ts';
 
 test.each([
   { policy: 'noeviction' },
@@ -49,3 +49,19 @@ test.each(['noeviction', 'volatile-lru'])(
     expect(Number(world.ask(large, ['EXISTS', ...keysOf(150)]))).toBeLessThan(80);
   },
 );
+
+test.each(['lru', 'noeviction'])('a lower memory limit waits for a script under %s', (policy) => {
+  const world = new World(roomy);
+  update(world, 'slow', { policy });
+  const [owner, node] = [world.connect('slow'), world.node()];
+  for (const key of keysOf(100)) world.ask(owner, ['SET', key, VALUE]);
+  const script = `redis.call('SET', KEYS[1], 1) ${spin(1000)}
+    for i = 1, 100 do redis.call('SETRANGE', '{t}new' .. i, ${VALUE.length}, 'x') end
+    return redis.call('DBSIZE')`;
+  world.begin([evalOf(script)], owner);
+  node.settings.memoryBytes = 16 * MIB;
+  node.settingsChanged();
+  world.untilEnd();
+  expect(owner.replies).toEqual(['201']);
+  expect(node.engine.memoryBytes).toBe(16 * MIB);
+});
