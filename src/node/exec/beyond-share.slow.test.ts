@@ -105,7 +105,7 @@ test('in generated cases', () => {
   });
   fc.assert(
     fc.property(cases, (it) => void check(it)),
-    { numRuns: runs(50) * EFFORT, unbiased: true },
+    { numRuns: runs(50) * EFFORT, plugins: [fc.unbiased()] },
   );
 });
 

@@ -14,7 +14,7 @@ const LATER = ['EX', '9999'];
 export const range = <Item>(length: number, itemOf: (at: number) => Item): Item[] =>
   Array.from({ length }, (_, at) => itemOf(at));
 export const namesOf = (count: number): string[] => range(count, (at) => `{a}part${at}`);
-export const pairsOf = (count: number): string[] => namesOf(count).flatMap((name) => [name, VALUE]);
+const pairsOf = (count: number): string[] => namesOf(count).flatMap((name) => [name, VALUE]);
 const loopOf = (count: number, call: string): Request => {
   return ['EVAL', `for i = 0, ${count - 1} do redis.call(${call}) end`, '1', KEY, VALUE];
 };
