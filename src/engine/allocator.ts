@@ -9,7 +9,7 @@ import { STREAM_WRITES } from './arena.ts';
 import { Capacity, DEFERRED_BYTES_MAX, HEADROOM_TO_BEGIN } from './capacity.ts';
 import type { Cleaner } from './cleaner.ts';
 import type { Snapshots } from './collections/snapshots.ts';
-import { Crowding } from './crowding.ts';
+import { Crowding, ownBytesOf } from './crowding.ts';
 import type { DomainRemoval } from './domain-removal.ts';
 import type { Domain } from './domain.ts';
 import { evictableBytesOf, Evictor, repayableBytesOf, type EvictorParts } from './evictor.ts';
@@ -193,7 +193,10 @@ export class Allocator {
    * request may fill it again, and its replicas free it only afterwards.
    */
   withhold(domain: Domain, bytes: number): void {
-    this.#parts.budget.withheldBytes += bytes - domain.withheldBytes;
+    const { budget, snapshots } = this.#parts;
+    const freeBytes = Math.max(0, bytes - ownBytesOf(snapshots.kept.get(domain.account.top)));
+    budget.withheldBytes += freeBytes - domain.withheldFreeBytes;
+    domain.withheldFreeBytes = freeBytes;
     domain.account.addWithheldBytes(bytes - domain.withheldBytes);
     domain.withheldBytes = bytes;
   }
@@ -385,8 +388,21 @@ export class Allocator {
       const source = victim.isLocked ? domain : victim;
       if (this.#evictor.evictOne(source, isNodeFull) || this.#evictor.evictForCopy(bytes)) continue;
       if (engine.isApplying) return this.#overdraws(domain, bytes);
-      if (!isNodeFull || !this.#evictor.evictForReserved(domain, bytes)) return false;
+      if (!isNodeFull || !this.#freeForReserved(domain, bytes)) return false;
     }
+    return true;
+  }
+
+  /**
+   * For a reserved write whose tenant has nothing left to evict. It may have counted on the memory of a
+   * deleted collection that a read keeps.
+   */
+  #freeForReserved({ account }: Domain, bytes: number): boolean {
+    const { budget, snapshots } = this.#parts;
+    if (!this.claim.covers(account, bytes)) return false;
+    if (!this.#crowding.hasRegrown(account.top, bytes))
+      return bytes > budget.headroomLeftBytes(1) && this.#evictor.evictBeside(account.top);
+    snapshots.giveUp(account.top);
     return true;
   }
 
@@ -449,8 +465,12 @@ export class Allocator {
     if (this.#isReserved || this.claim.covers(domain.account, bytes)) return false;
     this.claim.pinCommandKeys();
     const { capacity, claim } = this;
-    const headroomBytes = claim.mayUseHeadroom ? capacity.headroomLeftBytes(domain, 1) : 0;
-    if (capacity.exceedsShare(domain, bytes, headroomBytes + claim.replacedBytes)) return true;
+    if (!domain.evictsAnyKey) {
+      const headroomBytes = claim.mayUseHeadroom ? capacity.headroomBytes(domain) : 0;
+      const otherBytes = headroomBytes + claim.replacedBytes;
+      if (capacity.exceedsQuota(domain, bytes - otherBytes)) return true;
+      if (capacity.exceedsShare(domain, bytes, otherBytes)) return true;
+    }
     // It may replace what is pinned.
     return (
       capacity.exceedsWithPins(domain, bytes) || this.#cannotStay(domain, bytes - claim.pinnedBytes)
@@ -473,7 +493,12 @@ export class Allocator {
     const victim = this.#evictor.victimFor(domain, bytes);
     const isOfTenant = victim.account.top === account.top;
     if (isOwnFull && !isOfTenant) return false;
-    if (this.capacity.exceedsShare(domain, bytes, this.#parts.removal.bytes)) return false;
+    // A request that has written may exceed its share, rather than be cut.
+    if (
+      !this.claim.isSettled &&
+      this.capacity.exceedsShare(domain, bytes, this.#parts.removal.bytes)
+    )
+      return false;
     if (victim.account === account || repayableBytesOf(victim) < bytes) {
       if (isOfTenant) return this.capacity.fitsWithSiblings(domain, bytes);
       return this.#crowding.payableFor(account.top, bytes) >= bytes;

@@ -76,21 +76,33 @@ export class Capacity {
   }
 
   /**
-   * Whether a large write that cannot evict at will needs more than its tenant's keys with a TTL, and what
-   * heavier tenants would give up. A request that has written may exceed that, and so may one beside a lock.
+   * Whether a large write that cannot evict at will needs more of the node's memory than its tenant's keys
+   * with a TTL, and what heavier tenants would give up. Beside a lock that is unknown.
    *
    * @param otherBytes what else it can have
    */
   exceedsShare(domain: Domain, bytes: number, otherBytes: number): boolean {
-    const { host, budget } = this.#parts;
-    if (bytes <= DEFERRED_BYTES_MAX || domain.evictsAnyKey || host.context.claim.isSettled)
-      return false;
+    if (bytes <= DEFERRED_BYTES_MAX || domain.evictsAnyKey) return false;
+    const { top } = domain.account;
+    if (this.#crowding.lockedFor(top) !== NONE_LOCKED) return false;
+    const ownBytes = this.#unpinnedOfTenant(domain);
+    const payableBytes = this.#crowding.payableFor(top, -ownBytes);
+    return this.#parts.budget.isFullFor(bytes - ownBytes - payableBytes - otherBytes, false);
+  }
+
+  /** Whether `bytes` more exceed a quota, even without all the keys that the running request can evict. */
+  exceedsQuota(domain: Domain, bytes: number): boolean {
     const { account } = domain;
     const { top } = account;
-    if (this.#crowding.lockedFor(top) !== NONE_LOCKED) return false;
-    const ownBytes = this.unpinnedBytes(domain) + top.evictableBytes - account.evictableBytes;
-    const payableBytes = this.#crowding.payableFor(top, -ownBytes);
-    return budget.isFullFor(bytes - ownBytes - payableBytes - otherBytes, false);
+    return (
+      account.ownBytes + bytes - this.unpinnedBytes(domain) > account.bytesMax ||
+      top.ownBytes + bytes - this.#unpinnedOfTenant(domain) > top.bytesMax
+    );
+  }
+
+  #unpinnedOfTenant(domain: Domain): number {
+    const { account } = domain;
+    return this.unpinnedBytes(domain) + account.top.evictableBytes - account.evictableBytes;
   }
 
   /** Whether `bytes` more fit by eviction and in the rest of the headroom. */

@@ -199,9 +199,9 @@ export class Crowding {
    */
   hoarderBeside(writer: DomainAccount | undefined, isAllUsed: boolean): DomainAccount | undefined {
     for (const [account, kept] of this.#kept) {
+      if (!this.hasRegrown(account, 0)) continue;
       const [bytes, ownerBytes] = [ownBytesOf(kept), kept.before.bytes];
       const { bytesMax, ownBytes, domains } = account;
-      if (account.bytes + bytes + kept.bytes.copy <= ownerBytes * SLACK) continue;
       if (isAllUsed && kept.bytes.copy > 0) return account;
       if (account === writer || bytes === 0) continue;
       const shareBytes = bytesMax === Infinity ? this.#equalPart : bytesMax;
@@ -210,6 +210,13 @@ export class Crowding {
       if (isOver && largestOf(domains) === undefined) return account;
     }
     return undefined;
+  }
+
+  /** Whether `bytes` more make a tenant, with what its reads keep, larger than before it deleted that. */
+  hasRegrown(account: DomainAccount, bytes: number): boolean {
+    const kept = this.#kept.get(account);
+    if (kept === undefined) return false;
+    return account.bytes + bytes + ownBytesOf(kept) + kept.bytes.copy > kept.before.bytes * SLACK;
   }
 
   /** A node's part of a quota follows the tenant's keys, and so falls when they are deleted. */
@@ -312,7 +319,7 @@ export class Crowding {
   }
 }
 
-const ownBytesOf = (kept: Kept | undefined): number =>
+export const ownBytesOf = (kept: Kept | undefined): number =>
   kept === undefined ? 0 : kept.bytes.evictable + kept.bytes.permanent;
 
 /** The domain with the most evictable bytes, withheld ones included; undefined if none has any. */

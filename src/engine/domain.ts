@@ -46,6 +46,8 @@ export class Domain {
   isLocked = false;
   /** See `Allocator.withhold`. */
   withheldBytes = 0;
+  /** The part of them that is free on the node: no read keeps it. */
+  withheldFreeBytes = 0;
   /** Whether a request has borrowed memory instead of evicting: see `Allocator.repay`. */
   isOverdrawn = false;
   /** Whether it did so because all that it could evict was pinned. */

@@ -58,15 +58,9 @@ export class Evictor {
     return false;
   }
 
-  /**
-   * Evicts from other tenants what a reserved write would add beyond the node's headroom. Call it if its
-   * own tenant should pay, and cannot. Returns whether it evicted anything.
-   */
-  evictForReserved({ account }: Domain, bytes: number): boolean {
-    const { budget, host } = this.#parts;
-    if (!host.context.claim.covers(account, bytes) || bytes <= budget.headroomLeftBytes(1))
-      return false;
-    const victim = this.#crowding.victimBeside(account.top);
+  /** Evicts a little from another tenant, in place of one that cannot pay. Returns whether it did. */
+  evictBeside(writer: Domain['account']): boolean {
+    const victim = this.#crowding.victimBeside(writer);
     if (victim === undefined) return false;
     const bytesBefore = victim.account.bytes;
     this.evictBytes(victim, INSTEAD_BYTES);

@@ -73,6 +73,8 @@ function* charged<Result>(call: Call, copying: Work<Result>, partBytes: number):
       const bytes = Math.max(0, Math.min(arena.bytesLive - bytesBefore, partBytes - chargedBytes));
       chargedBytes += bytes;
       domain.addBytes(bytes);
+      // A read may keep the old value, and others may have taken the memory that was free.
+      evictFor(call, 0);
       yield;
     }
   } finally {
