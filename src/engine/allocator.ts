@@ -347,7 +347,8 @@ export class Allocator {
       if (!isFull && !isOwnFull) return true;
       if (isFull && (leftovers.reclaim() || this.#freeKept(domain, bytes))) continue;
       if (this.#canEvictOthers(domain, bytes, isOwnFull)) return true;
-      if (sweeps++ === TURNS_A_WRITE || !sweep.reclaim(engine.nowMs, bytes)) return false;
+      if (sweeps++ < TURNS_A_WRITE && sweep.reclaim(engine.nowMs, bytes)) continue;
+      if (!isFull || !this.#freeOwnKept(domain, bytes)) return false;
     }
   }
 
@@ -383,26 +384,34 @@ export class Allocator {
       }
       const isAlike =
         victim.account.top === checked?.account.top && victim.isLocked === checked.isLocked;
-      if (!isAlike && this.#isInVain(domain, bytes)) return false;
+      if (!isAlike && this.#isInVain(domain, bytes)) {
+        if (isNodeFull && this.#freeOwnKept(domain, bytes)) continue;
+        return false;
+      }
       checked = victim;
       const source = victim.isLocked ? domain : victim;
       if (this.#evictor.evictOne(source, isNodeFull) || this.#evictor.evictForCopy(bytes)) continue;
       if (engine.isApplying) return this.#overdraws(domain, bytes);
-      if (!isNodeFull || !this.#freeForReserved(domain, bytes)) return false;
+      if (!isNodeFull) return false;
+      if (!this.#freeOwnKept(domain, bytes) && !this.#evictsForReserved(domain, bytes))
+        return false;
     }
     return true;
   }
 
-  /**
-   * For a reserved write whose tenant has nothing left to evict. It may have counted on the memory of a
-   * deleted collection that a read keeps.
-   */
-  #freeForReserved({ account }: Domain, bytes: number): boolean {
-    const { budget, snapshots } = this.#parts;
-    if (!this.claim.covers(account, bytes)) return false;
-    if (!this.#crowding.hasRegrown(account.top, bytes))
-      return bytes > budget.headroomLeftBytes(1) && this.#evictor.evictBeside(account.top);
-    snapshots.giveUp(account.top);
+  /** For a reserved write whose tenant has nothing left to evict: others give up what exceeds the headroom. */
+  #evictsForReserved({ account }: Domain, bytes: number): boolean {
+    if (!this.claim.covers(account, bytes) || bytes <= this.#parts.budget.headroomLeftBytes(1))
+      return false;
+    return this.#evictor.evictBeside(account.top);
+  }
+
+  /** Gives up what its own tenant's reads keep, for a request that may have counted on it and must not be cut. */
+  #freeOwnKept({ account }: Domain, bytes: number): boolean {
+    const { claim } = this;
+    if (!claim.isSettled && !claim.covers(account, bytes)) return false;
+    if (!this.#crowding.hasRegrown(account.top, bytes)) return false;
+    this.#parts.snapshots.giveUp(account.top);
     return true;
   }
 

@@ -27,6 +27,7 @@ const fieldsOf = (key: string, count: number): Request[] =>
 const HOLDINGS: Record<string, (count: number) => Request[]> = {
   permanent: (count) => range(count, (at) => ['SET', `{a}own${at}`, VALUE]),
   expiring: (count) => range(count, (at) => ['SET', `{a}own${at}`, VALUE, 'EX', '9999']),
+  mixed: (count) => [...HOLDINGS['expiring'](count), ...HOLDINGS['permanent'](count / 2)],
   target: (count) => fieldsOf(KEY, count),
   source: (count) => fieldsOf(SOURCE, count),
 };
@@ -85,6 +86,7 @@ function check(it: Case): boolean {
   expect(peakBytes / MB).toBeLessThan(NODE_MB * (9 / 8));
   const isSpared = it.quotaMb === undefined && (entitledMb ?? Infinity) < NODE_MB * (3 / 4);
   if (!isStored || isSpared) expect(beforeMb - heldMb()).toBeLessThan(0.25);
+  if (!isStored) expect(world.shop.keyCounts().evicted).toBeLessThan(KEYS_A_MB / 4);
   return isStored;
 }
 
@@ -96,7 +98,7 @@ test('in generated cases', () => {
     policy: fc.constantFrom('noeviction', 'volatile-lru', 'lru', 'tinylfu'),
     holding: fc.constantFrom(...Object.keys(HOLDINGS)),
     ownMb: fc.integer({ min: 0, max: 11 }),
-    quotaMb: either(fc.constantFrom(16, 30)),
+    quotaMb: either(fc.constantFrom(12, 16, 30)),
     neighbors: fc.integer({ min: 1, max: 3 }),
     entitledMb: either(fc.constantFrom(15, 30)),
     way: fc.constantFrom(...Object.keys(WAYS)),
@@ -130,3 +132,19 @@ test.each(Object.keys(WAYS))('%s, a tenant that evicts can extend its only key',
   const it = { policy: 'lru', holding: 'target', ownMb: 6, neighbors: 3, command: 'HSET' } as const;
   expect(check({ ...it, way, mb: 12 })).toBe(true);
 });
+
+test.each(Object.keys(WAYS))(
+  '%s, a write that cannot fit its quota evicts no key with a TTL',
+  (way) => {
+    const it = {
+      policy: 'volatile-lru',
+      holding: 'mixed',
+      ownMb: 10,
+      quotaMb: 12,
+      neighbors: 1,
+      way,
+    } as const;
+    for (const command of ['SET', 'SETRANGE'])
+      expect([5, 10].map((mb) => check({ ...it, command, mb }))).toEqual([true, false]);
+  },
+);
