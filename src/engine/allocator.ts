@@ -41,7 +41,7 @@ export interface AllocatorParts extends EvictorParts {
   readonly removal: DomainRemoval;
   /** Unfreed parts of deleted collections. */
   readonly leftovers: { reclaim(): boolean };
-  readonly snapshots: Pick<Snapshots, 'kept' | 'giveUp' | 'includes'>;
+  readonly snapshots: Pick<Snapshots, 'kept' | 'giveUp' | 'includes' | 'onKept'>;
 }
 
 export class Allocator {
@@ -57,6 +57,7 @@ export class Allocator {
     this.#parts = parts;
     this.#unpaid = new UnpaidHeadroom(parts.budget);
     this.#crowding = new Crowding(parts.domains, parts.budget, parts.snapshots.kept, parts.arena);
+    parts.snapshots.onKept = (bytes) => void (this.claim.deletedReadBytes += bytes);
     this.#evictor = new Evictor(parts, this.#crowding);
     this.capacity = new Capacity(parts, this.#crowding, this.#evictor);
   }
@@ -194,7 +195,8 @@ export class Allocator {
    */
   withhold(domain: Domain, bytes: number): void {
     const { budget, snapshots } = this.#parts;
-    const freeBytes = Math.max(0, bytes - ownBytesOf(snapshots.kept.get(domain.account.top)));
+    const keptBytes = ownBytesOf(snapshots.kept.get(domain.account.top));
+    const freeBytes = Math.max(0, bytes - Math.min(keptBytes, this.claim.deletedReadBytes));
     budget.withheldBytes += freeBytes - domain.withheldFreeBytes;
     domain.withheldFreeBytes = freeBytes;
     domain.account.addWithheldBytes(bytes - domain.withheldBytes);
@@ -406,12 +408,18 @@ export class Allocator {
     return this.#evictor.evictBeside(account.top);
   }
 
-  /** Gives up what its own tenant's reads keep, for a request that may have counted on it and must not be cut. */
-  #freeOwnKept({ account }: Domain, bytes: number): boolean {
+  /**
+   * Gives up what its own tenant's reads keep, for a request that may have counted on it and must not be
+   * cut. The headroom goes first, unless the request's own keys would then be evicted to repay it.
+   */
+  #freeOwnKept({ account, evictsAnyKey }: Domain, bytes: number): boolean {
     const { claim } = this;
+    const { budget, snapshots } = this.#parts;
+    if (ownBytesOf(snapshots.kept.get(account.top)) === 0) return false;
     if (!claim.isSettled && !claim.covers(account, bytes)) return false;
-    if (!this.#crowding.hasRegrown(account.top, bytes)) return false;
-    this.#parts.snapshots.giveUp(account.top);
+    const isRefilling = claim.deletedReadBytes > 0;
+    if (!(evictsAnyKey && isRefilling) && bytes <= budget.headroomLeftBytes(1)) return false;
+    snapshots.giveUp(account.top);
     return true;
   }
 
@@ -502,12 +510,6 @@ export class Allocator {
     const victim = this.#evictor.victimFor(domain, bytes);
     const isOfTenant = victim.account.top === account.top;
     if (isOwnFull && !isOfTenant) return false;
-    // A request that has written may exceed its share, rather than be cut.
-    if (
-      !this.claim.isSettled &&
-      this.capacity.exceedsShare(domain, bytes, this.#parts.removal.bytes)
-    )
-      return false;
     if (victim.account === account || repayableBytesOf(victim) < bytes) {
       if (isOfTenant) return this.capacity.fitsWithSiblings(domain, bytes);
       return this.#crowding.payableFor(account.top, bytes) >= bytes;

@@ -121,7 +121,8 @@ export class Crowding {
       const yields = account.bytesMax === Infinity && writer.bytesMax !== Infinity;
       const keptPart = this.#isSparedBy(writer, account) ? Math.max(1, part) : part;
       const keptBytes = yields ? 0 : keptPart * this.#shareOf(account);
-      payableBytes += Math.min(account.evictableBytes, Math.max(0, account.ownBytes - keptBytes));
+      const evictableBytes = account.evictableBytes + (this.#kept.get(account)?.bytes.evictable ?? 0);
+      payableBytes += Math.min(evictableBytes, Math.max(0, this.#usedBy(account) - keptBytes));
     }
     return payableBytes;
   }
@@ -199,9 +200,9 @@ export class Crowding {
    */
   hoarderBeside(writer: DomainAccount | undefined, isAllUsed: boolean): DomainAccount | undefined {
     for (const [account, kept] of this.#kept) {
-      if (!this.hasRegrown(account, 0)) continue;
       const [bytes, ownerBytes] = [ownBytesOf(kept), kept.before.bytes];
       const { bytesMax, ownBytes, domains } = account;
+      if (account.bytes + bytes + kept.bytes.copy <= ownerBytes * SLACK) continue;
       if (isAllUsed && kept.bytes.copy > 0) return account;
       if (account === writer || bytes === 0) continue;
       const shareBytes = bytesMax === Infinity ? this.#equalPart : bytesMax;
@@ -210,13 +211,6 @@ export class Crowding {
       if (isOver && largestOf(domains) === undefined) return account;
     }
     return undefined;
-  }
-
-  /** Whether `bytes` more make a tenant, with what its reads keep, larger than before it deleted that. */
-  hasRegrown(account: DomainAccount, bytes: number): boolean {
-    const kept = this.#kept.get(account);
-    if (kept === undefined) return false;
-    return account.bytes + bytes + ownBytesOf(kept) + kept.bytes.copy > kept.before.bytes * SLACK;
   }
 
   /** A node's part of a quota follows the tenant's keys, and so falls when they are deleted. */

@@ -23,6 +23,8 @@ export class MemoryClaim {
   unheldBytes = 0;
   /** Whether a script may yet use the keys that the reservation would evict. Each one lowers it. */
   mayPinVictims = false;
+  /** The size of the collections that it has deleted while a read keeps them. */
+  deletedReadBytes = 0;
   /** Writes that failed although they were allowed to use the headroom. */
   headroomFailures = 0;
   readonly pins = new KeyPins();
@@ -52,7 +54,7 @@ export class MemoryClaim {
     else for (const each of account.domains) each.unpinnedBytes = each.evictableBytes;
     this.account = account;
     this.bytesAtStart = account.ownBytes;
-    this.#evictedBytes = 0;
+    this.#evictedBytes = this.deletedReadBytes = 0;
     this.isPinning = true;
   }
 
@@ -174,7 +176,7 @@ export class MemoryClaim {
     this.mayUseHeadroom = this.isSettled = this.isPinning = this.hasSpared = false;
     this.mayPinVictims = false;
     this.command = this.account = this.#reservedIn = undefined;
-    this.unheldBytes = 0;
+    this.unheldBytes = this.deletedReadBytes = 0;
     this.pins.clear();
   }
 }

@@ -289,7 +289,9 @@ export class CacheNode implements NodeParts {
     this.clientMemory.checkInput();
     this.clientMemory.checkUnread();
     this.updateTiming();
-    this.suspensions.applyMemoryLimit();
+    if (this.engine.memoryBytes !== settings.memoryBytes) {
+      this.engine.setMemoryBytes(settings.memoryBytes);
+    }
     this.tracking.tidy();
     if (this.cluster !== undefined) return;
     for (const domain of this.databases.default.values()) {

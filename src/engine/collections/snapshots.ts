@@ -57,6 +57,8 @@ export class Snapshot extends SavedParts {
 
 export class Snapshots {
   readonly kept = new Map<DomainAccount, Kept>();
+  /** Called with the size of a deleted tree that is kept. */
+  onKept: (bytes: number) => void = () => {};
   readonly #arena: Arena;
   readonly #parts: Parts;
   readonly #leftovers: Leftovers;
@@ -165,6 +167,7 @@ export class Snapshots {
     const kind = this.#kindOf(ref, readers[0].domain);
     for (const { trees } of readers) trees.set(top, { depth, bytes, kind });
     this.#count(readers[0], kind, bytes);
+    this.onKept(bytes);
     return true;
   }
 

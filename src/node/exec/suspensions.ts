@@ -159,17 +159,6 @@ export class Suspensions {
       if (tenant && !domain.isLeaving) this.#node.engine.setPolicy(domain, tenant.record.policy);
   }
 
-  /** A lower limit on the node's memory waits for the suspended writes that began before it was set. */
-  applyMemoryLimit(): void {
-    const { engine, settings, housekeeping } = this.#node;
-    let bytes = settings.memoryBytes;
-    for (const { work } of this.#locks.values())
-      if (work?.mayWrite === true) bytes = Math.max(bytes, work.atomic.settings?.memoryBytes ?? 0);
-    if (bytes === engine.memoryBytes) return;
-    engine.setMemoryBytes(bytes);
-    housekeeping.wake();
-  }
-
   /** Keeps the client's namespace locked until the slices end. It must be `allowed`. */
   hold(session: Session, slices: Work, work?: SuspendedWork): void {
     const keyspace = this.#node.databases.of(session);
@@ -239,7 +228,6 @@ export class Suspensions {
     lock.isReleased = true;
     this.#locks.delete(keyspace);
     this.#applyPolicy(tenant, keyspace);
-    this.applyMemoryLimit();
     for (const other of this.#locks.values()) this.#wake(other);
     if (work !== undefined && (work.atomic.budget.hasWritten || lock.syncSinceUs !== undefined)) {
       const limitUs = CATCH_UP_FACTOR * work.tookUs;

@@ -26,7 +26,6 @@ interface OwnHost {
   readonly settings: NodeSettings;
   readonly out: OutputBuffer;
   readonly turn: Turn;
-  readonly housekeeping: { wake(): void };
   readonly blocked: BlockedClients<Session>;
   readonly clientMemory: ClientMemory;
   readonly workingMemory: { weightFor(tenant: object | undefined): number };
