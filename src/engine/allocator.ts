@@ -198,6 +198,7 @@ export class Allocator {
     const keptBytes = ownBytesOf(snapshots.kept.get(domain.account.top));
     const freeBytes = Math.max(0, bytes - Math.min(keptBytes, this.claim.deletedReadBytes));
     budget.withheldBytes += freeBytes - domain.withheldFreeBytes;
+    domain.account.top.withheldFreeBytes += freeBytes - domain.withheldFreeBytes;
     domain.withheldFreeBytes = freeBytes;
     domain.account.addWithheldBytes(bytes - domain.withheldBytes);
     domain.withheldBytes = bytes;

@@ -121,7 +121,8 @@ export class Crowding {
       const yields = account.bytesMax === Infinity && writer.bytesMax !== Infinity;
       const keptPart = this.#isSparedBy(writer, account) ? Math.max(1, part) : part;
       const keptBytes = yields ? 0 : keptPart * this.#shareOf(account);
-      const evictableBytes = account.evictableBytes + (this.#kept.get(account)?.bytes.evictable ?? 0);
+      const evictableBytes =
+        account.evictableBytes + (this.#kept.get(account)?.bytes.evictable ?? 0);
       payableBytes += Math.min(evictableBytes, Math.max(0, this.#usedBy(account) - keptBytes));
     }
     return payableBytes;

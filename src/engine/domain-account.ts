@@ -22,6 +22,8 @@ export class DomainAccount {
   reservedBytes = 0;
   /** See `Allocator.withhold`. They count against the limit. */
   withheldBytes = 0;
+  /** The part of them that no read keeps. Kept only in a root account. */
+  withheldFreeBytes = 0;
   /** Includes the domains of child accounts. */
   readonly domains = new Set<Domain>();
   /** The root account, which is the tenant's. */

@@ -143,6 +143,11 @@ export class Engine {
   setMemoryBytes(bytes: number): void {
     checkLimit(bytes);
     this.#slabs.reserve(spaceFor(bytes));
+    this.assumeMemoryBytes(bytes);
+  }
+
+  /** Sets the limit for a moment, without reserving address space for it. */
+  assumeMemoryBytes(bytes: number): void {
     this.#budget.memoryBytes = bytes;
     this.#budget.liveBytesPromised = 0;
     this.#budget.refresh();

@@ -42,7 +42,7 @@ export class Headroom {
 /** This much above it stays unpaid too, as when a value grows a little. */
 const TOLERATED_BYTES = 128 * 1024;
 
-type Borrower = Readonly<Record<'bytes' | 'ownBytes' | 'withheldBytes', number>>;
+type Borrower = Readonly<Record<'bytes' | 'ownBytes' | 'withheldFreeBytes', number>>;
 
 interface Budget extends Readonly<Record<'excessBytes' | 'liveBytesMax' | 'memoryBytes', number>> {
   isFullFor(bytes: number, isCopy: boolean): boolean;
@@ -114,8 +114,8 @@ export class UnpaidHeadroom {
     }
   }
 
-  #count({ bytes, ownBytes, withheldBytes }: Borrower): void {
-    this.#heldBytes += bytes + withheldBytes;
-    this.#ownBytes += ownBytes + withheldBytes;
+  #count({ bytes, ownBytes, withheldFreeBytes }: Borrower): void {
+    this.#heldBytes += bytes + withheldFreeBytes;
+    this.#ownBytes += ownBytes + withheldFreeBytes;
   }
 }

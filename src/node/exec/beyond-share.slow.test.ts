@@ -111,22 +111,32 @@ test('in generated cases', () => {
   );
 });
 
+const PERMANENT = { policy: 'noeviction', holding: 'permanent', neighbors: 1 } as const;
+
+test('a single value of a tenant that cannot evict gets what a heavier one would give up', () => {
+  const it = { ...PERMANENT, ownMb: 6, way: 'alone', command: 'SET' };
+  expect([9, 18].map((mb) => check({ ...it, mb }))).toEqual([true, false]);
+});
+
 test.each(Object.keys(WAYS))(
-  '%s, a tenant that cannot evict gets only what a heavier one would give up',
+  '%s, such a tenant that is admitted can become the heaviest',
   (way) => {
-    for (const command of ['SET', 'MSET']) {
-      const it = {
-        policy: 'noeviction',
-        holding: 'permanent',
-        ownMb: 6,
-        neighbors: 1,
-        way,
-        command,
-      } as const;
-      expect([9, 14].map((mb) => check({ ...it, mb }))).toEqual([true, false]);
-    }
+    expect(check({ ...PERMANENT, ownMb: 10, way, command: 'MSET', mb: 9 })).toBe(true);
   },
 );
+
+test('it also gets the memory that a heavier tenant has deleted and still reads', () => {
+  const world = new World({ policy: 'noeviction' }, 1, 1);
+  const [writer, other, reader] = ['shop', 't0', 't0'].map((name) => world.client(name));
+  world.replies(writer, HOLDINGS['permanent'](5 * KEYS_A_MB));
+  world.replies(other, fieldsOf(KEY, 10 * KEYS_A_MB));
+  world.fill(other, 7);
+  reader.use((connection) => connection.pause());
+  reader.send(['HRANDFIELD', KEY, '-1000000', 'WITHVALUES']);
+  world.run(200);
+  expect(world.replies(other, [['DEL', KEY]])).toEqual(['1']);
+  expect(world.replies(writer, [COMMANDS['SET'](4 * KEYS_A_MB)])).toEqual(['OK']);
+});
 
 test.each(Object.keys(WAYS))('%s, a tenant that evicts can extend its only key', (way) => {
   const it = { policy: 'lru', holding: 'target', ownMb: 6, neighbors: 3, command: 'HSET' } as const;

@@ -122,6 +122,9 @@ export class SuspendedWork {
       const outside = node.context;
       const leaveClient = enterClient(session, client);
       const restoreQuotas = raiseQuotas(this.#quotas);
+      const memoryBytes = atomic.settings?.memoryBytes ?? 0;
+      const isLowered = memoryBytes > node.engine.memoryBytes;
+      if (isLowered) node.engine.assumeMemoryBytes(memoryBytes);
       node.context = atomic;
       this.#target.exchange(this.#out);
       atomic.resume();
@@ -136,6 +139,7 @@ export class SuspendedWork {
       this.#target.exchange(this.#out);
       node.context = outside;
       restoreQuotas();
+      if (isLowered) node.engine.setMemoryBytes(node.settings.memoryBytes);
       leaveClient();
       this.tookUs += node.runtime.clock.monotonicUs() - startUs;
       this.#holdOutput(replyStart, true);

@@ -1,4 +1,4 @@
-/** A policy that is set during a lock decides what is evicted by others, and after the lock. A lower limit waits too. */
+/** A policy that is set during a lock decides what is evicted by others, and after the lock. */
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import {
@@ -50,7 +50,7 @@ test.each(['noeviction', 'volatile-lru'])(
   },
 );
 
-test.each(['lru', 'noeviction'])('a lower memory limit waits for a script under %s', (policy) => {
+test.each(['lru', 'noeviction'])('a script keeps its memory limit under %s', (policy) => {
   const world = new World(roomy);
   update(world, 'slow', { policy });
   const [owner, node] = [world.connect('slow'), world.node()];
@@ -61,6 +61,9 @@ test.each(['lru', 'noeviction'])('a lower memory limit waits for a script under 
   world.begin([evalOf(script)], owner);
   node.settings.memoryBytes = 16 * MIB;
   node.settingsChanged();
+  world.cluster.run(100);
+  // Requests that begin afterwards have the lower one.
+  expect(node.engine.memoryBytes).toBe(16 * MIB);
   world.untilEnd();
   expect(owner.replies).toEqual(['201']);
   expect(node.engine.memoryBytes).toBe(16 * MIB);
