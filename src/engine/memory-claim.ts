@@ -9,6 +9,10 @@ import type { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
 import { KeyPins, pinOf } from './key-pins.ts';
 
+/** A large write asks for up to this much more than a transaction's estimate, for parts that it may split. */
+const SPARE_BYTES = 16 * 1024;
+const LARGE_BYTES = 1024 ** 2;
+
 export class MemoryClaim {
   /** Whether writes may use the headroom: see `headroom.ts`. */
   mayUseHeadroom = false;
@@ -156,7 +160,9 @@ export class MemoryClaim {
   }
 
   covers(account: DomainAccount, bytes: number): boolean {
-    return account === this.#reservedIn && this.#grossBytes(account) + bytes <= this.#reservedUpTo;
+    if (account !== this.#reservedIn) return false;
+    const spareBytes = bytes > LARGE_BYTES ? SPARE_BYTES : 0;
+    return this.#grossBytes(account) + bytes - spareBytes <= this.#reservedUpTo;
   }
 
   /** Other requests count the unused reservation as used while this one is suspended. */

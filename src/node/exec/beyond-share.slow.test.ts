@@ -4,16 +4,33 @@ import { expect, test } from 'vitest';
 import { EFFORT, runs } from '../../../test/harness/effort.ts';
 import type { Request } from '../../../test/harness/simulated/client.ts';
 import {
-  COMMANDS,
+  COMMANDS as ADDITIONS,
   KEY,
   KEYS_A_MB,
   MB,
   range,
   VALUE,
-  WAYS,
+  WAYS as SINGLE_WAYS,
   World,
 } from '../../../test/harness/simulated/shared-node.ts';
 import type { Tenant } from '../../model/index.ts';
+
+const WAYS: typeof SINGLE_WAYS = {
+  ...SINGLE_WAYS,
+  'between other writes': (request) => [
+    ['MULTI'],
+    ['DEL', '{a}own1'],
+    request,
+    ['INCR', '{a}n'],
+    ['EXEC'],
+  ],
+};
+const COMMANDS: typeof ADDITIONS = {
+  ...ADDITIONS,
+  APPEND: (count) => ['APPEND', KEY, VALUE.repeat(count)],
+  HSETNX: (count) => ['HSETNX', KEY, 'field', VALUE.repeat(count)],
+  XADD: (count) => ['XADD', KEY, '*', 'field', VALUE.repeat(count)],
+};
 
 const NODE_MB = 24;
 /** Nearly all that fits. */
@@ -80,6 +97,7 @@ function check(it: Case): boolean {
     peakBytes = Math.max(peakBytes, engine.usedBytes);
     return writer.replies.length === requests.length;
   });
+  expect(writer.replies.join()).not.toMatch(/QUEUED,[01],OOM/);
   const isStored = !writer.replies.join().includes('OOM');
   world.run(300);
 
@@ -121,7 +139,8 @@ test('a single value of a tenant that cannot evict gets what a heavier one would
 test.each(Object.keys(WAYS))(
   '%s, such a tenant that is admitted can become the heaviest',
   (way) => {
-    expect(check({ ...PERMANENT, ownMb: 10, way, command: 'MSET', mb: 9 })).toBe(true);
+    for (const command of ['MSET', 'HSETNX', 'XADD'])
+      expect(check({ ...PERMANENT, ownMb: 10, way, command, mb: 9 }), command).toBe(true);
   },
 );
 

@@ -21,6 +21,7 @@ import {
   lengthsFrom,
   open,
   openToWrite,
+  reservedFor,
 } from './access.ts';
 import { writeName, writeValue } from './replies.ts';
 import { replyRange, type ReplyForm } from './walks.ts';
@@ -52,7 +53,7 @@ function hsetnx(call: Call, node: NodeParts): Rest {
   const { hash } = call.engine.collections;
   if (openToWrite(call, 1, hash) && hash.find(call.bytes, call.starts[2], call.length(2)))
     return writeEncoded(call.out, REPLIES.zero);
-  return withRoom(call, node, bytesFrom(call, 2), () => {
+  return withRoom(call, node, reservedFor(bytesFrom(call, 2), call.count), () => {
     setFields(call, node, 2, 4);
     if (!call.failed) writeEncoded(call.out, REPLIES.one);
   });

@@ -13,6 +13,7 @@ import {
   edit,
   editExisting,
   finish,
+  reservedFor,
   reserveElements,
   leave,
   open,
@@ -174,7 +175,7 @@ function lset(call: Call, node: NodeParts): Rest {
     call.fail('ERR index out of range');
     return;
   }
-  return withRoom(call, node, call.length(3), () => {
+  return withRoom(call, node, reservedFor(call.length(3), call.count), () => {
     if (!reserveElements(call, 1, call.length(3))) return;
     editExisting(call, 1, list);
     list.replace(rank, call.bytes, call.starts[3], call.length(3));
@@ -251,7 +252,9 @@ function linsert(call: Call, node: NodeParts): Rest {
   }
   return searchList(call, { element: 3, by: 1, countMax: 1 }, ([pivot]) => {
     if (pivot === undefined) return writeInteger(call.out, -1);
-    return withRoom(call, node, call.length(4), () => insertAt(call, isBefore ? pivot : pivot + 1));
+    return withRoom(call, node, reservedFor(call.length(4), call.count), () =>
+      insertAt(call, isBefore ? pivot : pivot + 1),
+    );
   });
 }
 

@@ -14,7 +14,14 @@ import { writeInteger } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
-import { bytesFrom, edit, editExisting, open, openToWrite } from '../collections/access.ts';
+import {
+  bytesFrom,
+  edit,
+  editExisting,
+  open,
+  openToWrite,
+  reservedFor,
+} from '../collections/access.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
 import { lacksRoom, makeRoom } from '../../exec/reservations.ts';
 import type { Rest } from '../../exec/work.ts';
@@ -79,9 +86,10 @@ function xadd(call: Call, node: NodeParts, hasRoom = false): Rest {
     return;
   }
   const bytes = bytesFrom(call, first) + BLOCK_BYTES;
+  const neededBytes = reservedFor(bytes, call.count);
   // The id and the open stream do not outlast a yield.
-  if (!hasRoom && lacksRoom(call, bytes))
-    return makeRoom(call, node, bytes, () => xadd(call, node, true));
+  if (!hasRoom && lacksRoom(call, neededBytes))
+    return makeRoom(call, node, neededBytes, () => xadd(call, node, true));
   if (!edit(call, node, 1, stream, bytes, isThere)) return;
   stream.add(id, call, first, call.count);
   const removed = trim === undefined ? 0 : surplusOf(stream, trim);
