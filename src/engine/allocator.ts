@@ -402,11 +402,16 @@ export class Allocator {
     return true;
   }
 
-  /** For a reserved write whose tenant has nothing left to evict: others give up what exceeds the headroom. */
-  #evictsForReserved({ account }: Domain, bytes: number): boolean {
-    if (!this.claim.covers(account, bytes) || bytes <= this.#parts.budget.headroomLeftBytes(1))
-      return false;
-    return this.#evictor.evictBeside(account.top);
+  /**
+   * For a reserved write whose tenant has nothing left to evict: others give up what exceeds the headroom.
+   * A reservation that is larger than all of it leaves a part for the rest of its script.
+   */
+  #evictsForReserved(domain: Domain, bytes: number): boolean {
+    const { claim, capacity } = this;
+    if (!claim.covers(domain.account, bytes)) return false;
+    const share = claim.reservedBytes > capacity.headroomBytes(domain) ? HEADROOM_TO_BEGIN : 1;
+    if (bytes <= this.#parts.budget.headroomLeftBytes(share)) return false;
+    return this.#evictor.evictBeside(domain.account.top);
   }
 
   /**

@@ -17,6 +17,15 @@ import type { Tenant } from '../../model/index.ts';
 
 const WAYS: typeof SINGLE_WAYS = {
   ...SINGLE_WAYS,
+  'in a script that goes on': (request) => [
+    [
+      'EVAL',
+      "redis.call(unpack(ARGV)) return redis.call('SETRANGE', KEYS[1] .. 2, 1e5, 'x')",
+      '1',
+      KEY,
+      ...request,
+    ],
+  ],
   'between other writes': (request) => [
     ['MULTI'],
     ['DEL', '{a}own1'],
@@ -139,7 +148,7 @@ test('a single value of a tenant that cannot evict gets what a heavier one would
 test.each(Object.keys(WAYS))(
   '%s, such a tenant that is admitted can become the heaviest',
   (way) => {
-    for (const command of ['MSET', 'HSETNX', 'XADD'])
+    for (const command of ['MSET', 'HSETNX', 'XADD', 'SETRANGE'])
       expect(check({ ...PERMANENT, ownMb: 10, way, command, mb: 9 }), command).toBe(true);
   },
 );
