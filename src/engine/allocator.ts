@@ -492,7 +492,9 @@ export class Allocator {
       const headroomBytes = claim.mayUseHeadroom ? capacity.headroomBytes(domain) : 0;
       const otherBytes = headroomBytes + claim.replacedBytes;
       if (capacity.exceedsQuota(domain, bytes - otherBytes)) return true;
-      if (capacity.exceedsShare(domain, bytes, otherBytes)) return true;
+      // Others pay beyond that only for a reservation.
+      if (capacity.exceedsShare(domain, bytes, otherBytes))
+        return !this.claimBytes(domain, bytes, bytes);
     }
     // It may replace what is pinned.
     return (

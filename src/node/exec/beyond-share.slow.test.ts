@@ -153,6 +153,15 @@ test.each(Object.keys(WAYS))(
   },
 );
 
+test.each(['SET', 'HSETNX'])('a %s of a few megabytes is admitted like a larger one', (command) => {
+  expect(check({ ...PERMANENT, ownMb: 10, way: 'alone', command, mb: 3.5 })).toBe(true);
+});
+
+test.each(['HSETNX', 'XADD'])('the element of %s needs no margin within a quota', (command) => {
+  const it = { ...PERMANENT, ownMb: 4, quotaMb: 16, way: 'alone', command, mb: 11 };
+  expect(check(it)).toBe(true);
+});
+
 test('it also gets the memory that a heavier tenant has deleted and still reads', () => {
   const world = new World({ policy: 'noeviction' }, 1, 1);
   const [writer, other, reader] = ['shop', 't0', 't0'].map((name) => world.client(name));

@@ -71,22 +71,34 @@ export function lacksRoom({ engine, domain }: Call, bytes: number): boolean {
   return isLong && !engine.allocator.hasRoomFor(domain, bytes);
 }
 
-/** Evicts and cleans in steps. If the write cannot fit, nothing is evicted, and it reports that itself. */
+/**
+ * Evicts and cleans in steps. If the write cannot fit, nothing is evicted, and it reports that itself.
+ *
+ * @param askedBytes what the write asks for, with its margin. That is reserved too if it fits.
+ */
 export function* makeRoom(
   call: Call,
   node: ReservingHost,
   bytes: number,
   write?: () => Rest,
+  askedBytes = bytes,
 ): Work {
   yield;
   if (node.suspensions.isUsed) yield* node.suspensions.memory.awaitRoom(call, bytes);
-  if (yield* reserve(call, node, bytes, bytes)) yield* call.engine.allocator.prepare(bytes);
+  const hasMargin = askedBytes > bytes && (yield* reserve(call, node, askedBytes, bytes));
+  if (hasMargin || (yield* reserve(call, node, bytes, bytes)))
+    yield* call.engine.allocator.prepare(bytes);
   yield* andThen(write?.());
 }
 
 /** Runs a write that adds `bytes` in one piece. It must look up its keys again. */
-export const withRoom = (call: Call, node: ReservingHost, bytes: number, write: () => Rest): Rest =>
-  lacksRoom(call, bytes) ? makeRoom(call, node, bytes, write) : write();
+export const withRoom = (
+  call: Call,
+  node: ReservingHost,
+  bytes: number,
+  write: () => Rest,
+  askedBytes = bytes,
+): Rest => (lacksRoom(call, bytes) ? makeRoom(call, node, bytes, write, askedBytes) : write());
 
 /**
  * For a command that has its whole result in working memory: if that cannot fit beside the sources, they

@@ -2,6 +2,7 @@
 import type { Collection } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
+import { withRoom } from '../../exec/reservations.ts';
 import { WrongTypeError } from '../../exec/wrong-type.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { andThen, isLongRequest, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
@@ -108,6 +109,14 @@ export function reserveElements(
 export function reservedFor(elementBytes: number, elements: number): number {
   return Math.ceil(elementBytes * (1 + SPARE_SHARE)) + elements * ELEMENT_BYTES + CHANGE_BYTES;
 }
+
+/** Runs an edit that adds one element, after making room for a large one. It must look up its key again. */
+export const withRoomForElement = (
+  call: Call,
+  node: NodeParts,
+  bytes: number,
+  write: () => Rest,
+): Rest => withRoom(call, node, bytes, write, reservedFor(bytes, call.count));
 
 /** Checks that `edit` will succeed, before a move removes its source. False after an error. */
 export function mayEdit(call: Call, node: NodeParts, index: number, elementBytes: number): boolean {

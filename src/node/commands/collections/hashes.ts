@@ -10,7 +10,6 @@ import type { FieldTable } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
 import type { NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, overItems, replyTotal } from '../../exec/items.ts';
-import { withRoom } from '../../exec/reservations.ts';
 import { BYTES_AT_ONCE, type Rest } from '../../exec/work.ts';
 import {
   bytesFrom,
@@ -21,7 +20,7 @@ import {
   lengthsFrom,
   open,
   openToWrite,
-  reservedFor,
+  withRoomForElement,
 } from './access.ts';
 import { writeName, writeValue } from './replies.ts';
 import { replyRange, type ReplyForm } from './walks.ts';
@@ -53,7 +52,7 @@ function hsetnx(call: Call, node: NodeParts): Rest {
   const { hash } = call.engine.collections;
   if (openToWrite(call, 1, hash) && hash.find(call.bytes, call.starts[2], call.length(2)))
     return writeEncoded(call.out, REPLIES.zero);
-  return withRoom(call, node, reservedFor(bytesFrom(call, 2), call.count), () => {
+  return withRoomForElement(call, node, bytesFrom(call, 2), () => {
     setFields(call, node, 2, 4);
     if (!call.failed) writeEncoded(call.out, REPLIES.one);
   });

@@ -6,19 +6,18 @@ import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
 import type { Handler, NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, newElementBytes, overItems, replyTotal } from '../../exec/items.ts';
-import { withRoom } from '../../exec/reservations.ts';
 import { begun, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
 import {
   bytesFrom,
   edit,
   editExisting,
   finish,
-  reservedFor,
   reserveElements,
   leave,
   open,
   openToWrite,
   removeWhole,
+  withRoomForElement,
 } from './access.ts';
 import { searchList } from './list-searches.ts';
 import { removeInPlace } from './removals.ts';
@@ -175,7 +174,7 @@ function lset(call: Call, node: NodeParts): Rest {
     call.fail('ERR index out of range');
     return;
   }
-  return withRoom(call, node, reservedFor(call.length(3), call.count), () => {
+  return withRoomForElement(call, node, call.length(3), () => {
     if (!reserveElements(call, 1, call.length(3))) return;
     editExisting(call, 1, list);
     list.replace(rank, call.bytes, call.starts[3], call.length(3));
@@ -252,7 +251,7 @@ function linsert(call: Call, node: NodeParts): Rest {
   }
   return searchList(call, { element: 3, by: 1, countMax: 1 }, ([pivot]) => {
     if (pivot === undefined) return writeInteger(call.out, -1);
-    return withRoom(call, node, reservedFor(call.length(4), call.count), () =>
+    return withRoomForElement(call, node, call.length(4), () =>
       insertAt(call, isBefore ? pivot : pivot + 1),
     );
   });

@@ -86,10 +86,15 @@ function xadd(call: Call, node: NodeParts, hasRoom = false): Rest {
     return;
   }
   const bytes = bytesFrom(call, first) + BLOCK_BYTES;
-  const neededBytes = reservedFor(bytes, call.count);
   // The id and the open stream do not outlast a yield.
-  if (!hasRoom && lacksRoom(call, neededBytes))
-    return makeRoom(call, node, neededBytes, () => xadd(call, node, true));
+  if (!hasRoom && lacksRoom(call, bytes))
+    return makeRoom(
+      call,
+      node,
+      bytes,
+      () => xadd(call, node, true),
+      reservedFor(bytes, call.count),
+    );
   if (!edit(call, node, 1, stream, bytes, isThere)) return;
   stream.add(id, call, first, call.count);
   const removed = trim === undefined ? 0 : surplusOf(stream, trim);
