@@ -162,7 +162,14 @@ test.each(['HSETNX', 'XADD'])('the element of %s needs no margin within a quota'
   expect(check(it)).toBe(true);
 });
 
-test('it also gets the memory that a heavier tenant has deleted and still reads', () => {
+test.each(['HSETNX', 'XADD'])(
+  'the element of %s can take more than half of the node',
+  (command) => {
+    expect(check({ ...PERMANENT, ownMb: 6, way: 'alone', command, mb: 14 })).toBe(true);
+  },
+);
+
+test('a write gets the memory that a heavier tenant has deleted and still reads', () => {
   const world = new World({ policy: 'noeviction' }, 1, 1);
   const [writer, other, reader] = ['shop', 't0', 't0'].map((name) => world.client(name));
   world.replies(writer, HOLDINGS['permanent'](5 * KEYS_A_MB));
