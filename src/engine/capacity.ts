@@ -82,7 +82,6 @@ export class Capacity {
    * @param otherBytes what else it can have
    */
   exceedsShare(domain: Domain, bytes: number, otherBytes: number): boolean {
-    if (bytes <= DEFERRED_BYTES_MAX || domain.evictsAnyKey) return false;
     const { top } = domain.account;
     if (this.#crowding.lockedFor(top) !== NONE_LOCKED) return false;
     const ownBytes = this.#unpinnedOfTenant(domain);

@@ -81,7 +81,7 @@ export class Crowding {
     return largestOf(account.domains);
   }
 
-  /** The domain to evict from in place of a tenant that cannot pay. Never one within its quota. */
+  /** The domain to evict from in place of a tenant that cannot pay. One within its quota pays only if quotas are overcommitted. */
   victimBeside(writer: DomainAccount): Domain | undefined {
     const heaviest = this.#findHeaviest(undefined, writer);
     if (heaviest === undefined || this.#isEntitled(heaviest)) return undefined;

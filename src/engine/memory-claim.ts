@@ -5,13 +5,13 @@
  * A reservation is a guarantee. Writes within it evict what they can, and succeed even if that is not
  * enough, as when a limit is lowered meanwhile.
  */
+import { DEFERRED_BYTES_MAX } from './capacity.ts';
 import type { DomainAccount } from './domain-account.ts';
 import type { Domain } from './domain.ts';
 import { KeyPins, pinOf } from './key-pins.ts';
 
 /** A large write asks for up to this much more than a transaction's estimate, for parts that it may split. */
 const SPARE_BYTES = 16 * 1024;
-const LARGE_BYTES = 1024 ** 2;
 
 export class MemoryClaim {
   /** Whether writes may use the headroom: see `headroom.ts`. */
@@ -161,7 +161,7 @@ export class MemoryClaim {
 
   covers(account: DomainAccount, bytes: number): boolean {
     if (account !== this.#reservedIn) return false;
-    const spareBytes = bytes > LARGE_BYTES ? SPARE_BYTES : 0;
+    const spareBytes = bytes > DEFERRED_BYTES_MAX ? SPARE_BYTES : 0;
     return this.#grossBytes(account) + bytes - spareBytes <= this.#reservedUpTo;
   }
 

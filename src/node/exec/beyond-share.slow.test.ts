@@ -81,7 +81,7 @@ function requestOf({ holding, command, mb }: Case): Request {
 
 /** Returns whether the write was stored. */
 function check(it: Case): boolean {
-  const { policy, neighbors, ownMb, entitledMb } = it;
+  const { policy, holding, command, neighbors, ownMb, entitledMb } = it;
   const world = new World(
     { policy, ...quotaOf(it.quotaMb) },
     1,
@@ -107,8 +107,17 @@ function check(it: Case): boolean {
     return writer.replies.length === requests.length;
   });
   expect(writer.replies.join()).not.toMatch(/QUEUED,[01],OOM/);
+  expect(writer.replies.join()).not.toMatch(/ERR|WRONGTYPE|NOPERM|CROSSSLOT/);
   const isStored = !writer.replies.join().includes('OOM');
   world.run(300);
+  // Other policies may evict it at once.
+  if (isStored && policy === 'noeviction') {
+    const key =
+      command === 'MSET' && holding !== 'target' && holding !== 'source' ? '{a}part0' : KEY;
+    const [bytes] = world.replies(writer, [['MEMORY', 'USAGE', key]]);
+    const leastBytes = holding === 'source' ? ownMb * KEYS_A_MB * VALUE.length : VALUE.length;
+    if (leastBytes > 0) expect(Number(bytes)).toBeGreaterThanOrEqual(leastBytes);
+  }
 
   expect(peakBytes / MB).toBeLessThan(NODE_MB * (9 / 8));
   const isSpared = it.quotaMb === undefined && (entitledMb ?? Infinity) < NODE_MB * (3 / 4);

@@ -58,7 +58,8 @@ function replace(
   const [writer, neighbor] = ['shop', 't0'].map((name) => world.client(name));
   world.replies(writer, [
     ['SADD', SOURCE, ...MEMBERS],
-    ['SADD', KEY, ...MEMBERS],
+    // One more, so that its size shows whether it was replaced.
+    ['SADD', KEY, 'old', ...MEMBERS],
     ['SETRANGE', '{a}other', `${shrunkMb * MB}`, 'x'],
   ]);
   stalledRead(world, KEY);
