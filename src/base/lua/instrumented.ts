@@ -9,11 +9,12 @@ import { invariant } from '../runtime/index.ts';
 import { COPY_IMPORT, INVOKE_IMPORT, MEMORY_IMPORT, STEPS_BETWEEN, TICK_IMPORT } from './binary.ts';
 import { functionsReaching } from './call-graph.ts';
 import { FAST_PATHS } from './fast-paths.ts';
+import { withBoundedNodeSearch } from './free-node.ts';
 import { metered } from './metered.ts';
 import { withWholeHash } from './string-hash.ts';
 import { suspendable } from './suspension/suspendable.ts';
 
-/** `heap.ts`, `fast-paths.ts` and `string-hash.ts` depend on details of this build. */
+/** `heap.ts`, `fast-paths.ts`, `free-node.ts` and `string-hash.ts` depend on details of this build. */
 const SHA_256 = 'cba969b97e8a319eba8996b5df488aed5cdd22a56f2de53b42598e474014e610';
 
 export function instrumentedLua(): Uint8Array {
@@ -24,7 +25,7 @@ export function instrumentedLua(): Uint8Array {
   // `strlen` or a hash lookup. Those are the hottest, and are cheaper if they never stop.
   const mayRunLong = functionsReaching(binary, [INVOKE_IMPORT]);
   const counting = metered(
-    withWholeHash(binary),
+    withWholeHash(withBoundedNodeSearch(binary)),
     STEPS_BETWEEN,
     TICK_IMPORT,
     MEMORY_IMPORT,
