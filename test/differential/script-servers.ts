@@ -76,6 +76,7 @@ export class ScriptServers implements AsyncDisposable {
     // The long turns of start-up and of loading the interpreter do not count.
     await ours.ask('EVAL', 'return 1', '0');
     node.process.kill('SIGUSR2');
+    await node.line(/watching turns/);
     return new ScriptServers(node, [ours, other, redis], server);
   }
 
