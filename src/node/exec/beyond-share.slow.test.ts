@@ -39,7 +39,11 @@ const COMMANDS: typeof ADDITIONS = {
   APPEND: (count) => ['APPEND', KEY, VALUE.repeat(count)],
   HSETNX: (count) => ['HSETNX', KEY, 'field', VALUE.repeat(count)],
   XADD: (count) => ['XADD', KEY, '*', 'field', VALUE.repeat(count)],
+  LSET: (count) => ['LSET', KEY, '0', VALUE.repeat(count)],
+  LINSERT: (count) => ['LINSERT', KEY, 'AFTER', 'first', VALUE.repeat(count)],
 };
+const OF_LISTS = ['LSET', 'LINSERT'];
+const OF_ELEMENTS = ['HSETNX', 'XADD', ...OF_LISTS];
 
 const NODE_MB = 24;
 /** Nearly all that fits. */
@@ -94,6 +98,7 @@ function check(it: Case): boolean {
   const heldMb = (): number =>
     others.reduce((sum, other) => sum + Number(world.replies(other, [['DBSIZE']])), 0) / KEYS_A_MB;
   world.replies(writer, HOLDINGS[it.holding](ownMb * KEYS_A_MB));
+  if (OF_LISTS.includes(String(requestOf(it)[0]))) world.replies(writer, [['RPUSH', KEY, 'first']]);
   for (const other of others) world.fill(other, (FILLED_MB - ownMb) / neighbors);
   world.run(100);
   expect(world.shop.keyCounts().evicted).toBe(0);
@@ -157,7 +162,7 @@ test('a single value of a tenant that cannot evict gets what a heavier one would
 test.each(Object.keys(WAYS))(
   '%s, such a tenant that is admitted can become the heaviest',
   (way) => {
-    for (const command of ['MSET', 'HSETNX', 'XADD', 'SETRANGE'])
+    for (const command of ['MSET', ...OF_ELEMENTS, 'SETRANGE'])
       expect(check({ ...PERMANENT, ownMb: 10, way, command, mb: 9 }), command).toBe(true);
   },
 );
@@ -166,17 +171,14 @@ test.each(['SET', 'HSETNX'])('a %s of a few megabytes is admitted like a larger 
   expect(check({ ...PERMANENT, ownMb: 10, way: 'alone', command, mb: 3.5 })).toBe(true);
 });
 
-test.each(['HSETNX', 'XADD'])('the element of %s needs no margin within a quota', (command) => {
+test.each(OF_ELEMENTS)('the element of %s needs no margin within a quota', (command) => {
   const it = { ...PERMANENT, ownMb: 4, quotaMb: 16, way: 'alone', command, mb: 11 };
   expect(check(it)).toBe(true);
 });
 
-test.each(['HSETNX', 'XADD'])(
-  'the element of %s can take more than half of the node',
-  (command) => {
-    expect(check({ ...PERMANENT, ownMb: 6, way: 'alone', command, mb: 14 })).toBe(true);
-  },
-);
+test.each(OF_ELEMENTS)('the element of %s can take more than half of the node', (command) => {
+  expect(check({ ...PERMANENT, ownMb: 6, way: 'alone', command, mb: 14 })).toBe(true);
+});
 
 test('a write gets the memory that a heavier tenant has deleted and still reads', () => {
   const world = new World({ policy: 'noeviction' }, 1, 1);
