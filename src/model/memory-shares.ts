@@ -9,7 +9,7 @@
  */
 
 /** The last fraction of a quota, which is divided instead of offered to every node. */
-const LAST_PART = 0.05;
+export const LAST_PART = 0.05;
 /** The largest fraction of a node's usage that is reclaimed in one round. */
 const TAKEN_BACK_MAX = 0.05;
 /** Above this fraction of the quota, shares are evened out between nodes. */

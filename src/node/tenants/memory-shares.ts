@@ -1,30 +1,56 @@
 /** A node's shares of a tenant's memory quotas, as the leader has last divided them. */
-import type { QuotaShare } from '../../model/index.ts';
+import { LAST_PART, type QuotaShare } from '../../model/index.ts';
 
 interface Limited {
   readonly record: { readonly maxMemoryBytes?: number | undefined };
+  /** The bytes of its records in the shards that the node leads. */
+  readonly ownBytes: number;
 }
 
 interface Share {
   readonly bytes: number;
   /** The quota that it is a part of. */
   readonly ofBytes: number;
+  /** What its owner held when the node got it. */
+  readonly heldBytes: number;
 }
 
 export type MemoryShares = ReadonlyMap<Limited, Share>;
 
+/** @param floors the shares that these must not be below */
 export function memorySharesOf(
   { memoryBytes, namespaces = [] }: QuotaShare,
   tenant: Limited & { readonly namespaces: ReadonlyMap<string, Limited> },
+  floors?: MemoryShares,
 ): MemoryShares {
   const shares = new Map<Limited, Share>();
   const add = (owner: Limited | undefined, bytes: number | undefined): void => {
     if (owner !== undefined && bytes !== undefined)
-      shares.set(owner, { bytes, ofBytes: owner.record.maxMemoryBytes ?? Infinity });
+      shares.set(owner, shareOf(owner, Math.max(bytes, floors ? memoryLimitOf(owner, floors) : 0)));
   };
   add(tenant, memoryBytes);
   for (const { name, bytes } of namespaces) add(tenant.namespaces.get(name), bytes);
   return shares;
+}
+
+/**
+ * The shares of a node that has just taken over shards: each grows by what its owner has gained, and
+ * by that data's part of the last of the quota. More would let a full tenant outgrow its quota, and other tenants would pay for that.
+ */
+export function afterTakeover(shares: MemoryShares | undefined): MemoryShares {
+  return new Map(
+    [...(shares ?? [])].map(([owner, { heldBytes }]) => {
+      const gainedBytes = Math.max(0, owner.ownBytes - heldBytes);
+      return [
+        owner,
+        shareOf(owner, memoryLimitOf(owner, shares) + Math.ceil(gainedBytes / (1 - LAST_PART))),
+      ];
+    }),
+  );
+}
+
+function shareOf({ record, ownBytes }: Limited, bytes: number): Share {
+  return { bytes, ofBytes: record.maxMemoryBytes ?? Infinity, heldBytes: ownBytes };
 }
 
 /**

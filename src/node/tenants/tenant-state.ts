@@ -22,7 +22,12 @@ import { RecentLoad } from './recent-load.ts';
 import type { ServiceCounter } from './service-counter.ts';
 import type { NamespaceState } from './tenants.ts';
 import { TokenBucket } from './token-bucket.ts';
-import { memoryLimitOf, memorySharesOf, type MemoryShares } from './memory-shares.ts';
+import {
+  afterTakeover,
+  memoryLimitOf,
+  memorySharesOf,
+  type MemoryShares,
+} from './memory-shares.ts';
 
 /** Refusals allowed per second under any quota. They cost about 1% of a node's CPU. */
 const REFUSALS_PER_SECOND_MIN = 1000;
@@ -129,10 +134,9 @@ export class TenantState {
   weight = PRIORITY_WEIGHTS.normal;
   #isShed = false;
   #share: QuotaShare | undefined;
-  /** Undefined if no share has been accepted since the node took over shards. */
   #memoryShares: MemoryShares | undefined;
-  /** The node has just taken over shards: see `Tenants.mapChanged`. */
-  #isSettling = false;
+  /** Set while the node has just taken over shards, and the leader's shares may be too low for them. */
+  #memoryFloors: MemoryShares | undefined;
   /** The share predates the takeover, when the node may have led no shards. */
   #isShareStale = false;
   #shareEndsUs = Infinity;
@@ -164,6 +168,10 @@ export class TenantState {
     const load = this.#recentLoad;
     this.#recentLoad = undefined;
     return load;
+  }
+
+  get ownBytes(): number {
+    return this.account.ownBytes;
   }
 
   /** The databases of all its namespaces. */
@@ -221,12 +229,16 @@ export class TenantState {
     return this.#share;
   }
 
-  /** Sets this node's share of its quotas, which expires at `endsUs`. */
+  /** Sets this node's share of its rates and connections, which expires at `endsUs`. */
   setShare(share: QuotaShare, endsUs: number): void {
     this.#share = share;
-    if (!this.#isSettling) this.#memoryShares = memorySharesOf(share, this);
     this.#shareEndsUs = endsUs;
     this.#isShareStale = false;
+  }
+
+  /** Call `limit` afterwards. */
+  setMemoryShares(share: QuotaShare): void {
+    this.#memoryShares = memorySharesOf(share, this, this.#memoryFloors);
   }
 
   /** Call `limit` afterwards. */
@@ -236,10 +248,9 @@ export class TenantState {
 
   /** Call `limit` afterwards. */
   set isSettling(isSettling: boolean) {
-    this.#isSettling = isSettling;
-    if (!isSettling) return;
-    this.#memoryShares = undefined;
-    this.#isShareStale = true;
+    this.#memoryFloors = isSettling ? afterTakeover(this.#memoryShares) : undefined;
+    this.#memoryShares = this.#memoryFloors ?? this.#memoryShares;
+    this.#isShareStale ||= isSettling;
   }
 
   /**
@@ -261,8 +272,8 @@ export class TenantState {
 
   /**
    * Computes the limits from the leader's last share, however old. Without a share for the node's
-   * current shards, it uses an equal part of each rate but the whole memory quota, since evictions
-   * cannot be undone. While the node settles, the whole rates apply too. Connections always keep to
+   * current shards, it uses an equal part of each rate. Without any, it uses the whole memory quota, since
+   * evictions cannot be undone. While the node settles, the whole rates apply. Connections always keep to
    * the share, because an excess would stay open.
    */
   limit(nodes: number, nowUs: number): void {
@@ -276,7 +287,7 @@ export class TenantState {
       if (quota === undefined) return undefined;
       const equal = quota / nodes;
       const own = Math.max(limitOf(quota, given ?? equal), this.#isShareStale ? equal : 0);
-      const rate = this.#isSettling ? quota : own;
+      const rate = this.#memoryFloors === undefined ? own : quota;
       const forBursts = Math.min(equal, Math.max(rate * BURST_SECONDS, equal * BURST_MIN));
       const lent = Math.max(forBursts, own * BURST_SECONDS_MIN);
       if (bucket === undefined) return new TokenBucket(rate, nowUs, lent);

@@ -325,7 +325,7 @@ describe('tenants', () => {
     expect(state.connectionsMax).toBe(7);
   });
 
-  test('get whole memory and rate quotas on a node that has just gained shards', () => {
+  test('get whole rate quotas, and memory for their new data, on a node that has just gained shards', () => {
     const { tenants } = createTenants();
     const MIB = 1024 ** 2;
     const quotas = { maxQps: 1000, maxMemoryBytes: 8 * MIB, maxConnections: 10 };
@@ -345,18 +345,20 @@ describe('tenants', () => {
     };
     report(MIB, 0);
     expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([MIB, 1]);
+    shop.account.addBytes(1.9 * MIB);
     tenants.mapChanged(2, true, 1_000_000);
-    // This share is based on the node's earlier shards.
+    // This share includes other tenants' data, and the next is based on the node's earlier shards.
+    report(7 * MIB, 1_100_000);
     report(MIB, 1_500_000);
-    expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([8 * MIB, 1]);
+    expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([3 * MIB, 1]);
     expect(admitted(2_000_000)).toBeGreaterThan(890);
     tenants.tick(4_100_000);
-    expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([8 * MIB, 1]);
+    expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([3 * MIB, 1]);
     // A burst is allowed once, regardless of the share.
     expect(admitted(4_200_000)).toBeLessThan(260);
     expect(admitted(5_100_000)).toBeLessThan(60);
-    report(5 * MIB, 6_000_000);
-    expect(shop.account.bytesMax).toBe(5 * MIB);
+    report(2 * MIB, 6_000_000);
+    expect(shop.account.bytesMax).toBe(2 * MIB);
   });
 
   test('gain what is added to a memory quota before the next division', () => {
@@ -396,11 +398,17 @@ describe('tenants', () => {
     fc.assert(
       fc.property(fc.array(anyEvent, { maxLength: 12, size: 'max' }), (events) => {
         const { tenants } = createTenants();
-        let [nowUs, wholeUntilUs, quota] = [0, 0, 0];
+        let [nowUs, settledAtUs, quota] = [0, 0, 0];
+        let floors = [0, 0];
+        const limitsNow = (): number[] => {
+          const account = tenants.find('shop', 'carts')?.account;
+          return account === undefined ? [] : [account.top.bytesMax, account.bytesMax];
+        };
         for (const event of events) {
           if (event.kind === 'quota') {
             // The first one creates the tenant.
             quota = event.amount;
+            floors = floors.map((bytes) => Math.min(bytes, quota));
             const limits = { maxMemoryBytes: quota, maxConnections: quota, maxQps: quota };
             const carts = { ...namespaceOf('shop', 'carts', 1), maxMemoryBytes: quota };
             tenants.apply(tenantsPush(2, [tenantOf('shop', 1, limits)], [carts]), nowUs);
@@ -411,19 +419,19 @@ describe('tenants', () => {
             const shares = [{ tenant: 'shop', ...share, namespaces }];
             tenants.applyQuotas({ ttlMs: 60_000, shares }, nowUs);
           } else if (event.kind === 'takeover') {
+            floors = limitsNow();
             tenants.mapChanged(3, true, nowUs);
-            if (quota > 0) wholeUntilUs = nowUs + 3_000_000;
+            if (quota > 0) settledAtUs = nowUs + 3_000_000;
           } else {
             nowUs += event.ms * 1000;
             tenants.tick(nowUs);
           }
           const carts = tenants.find('shop', 'carts');
           if (carts === undefined) continue;
-          const { account, connectionsMax } = carts.tenant;
-          expect(connectionsMax).toBeLessThanOrEqual(quota);
-          for (const limit of [account.bytesMax, carts.account.bytesMax]) {
-            if (nowUs < wholeUntilUs) expect(limit).toBe(quota);
-            else expect(limit).toBeLessThanOrEqual(quota);
+          expect(carts.tenant.connectionsMax).toBeLessThanOrEqual(quota);
+          for (const [at, limit] of limitsNow().entries()) {
+            if (nowUs < settledAtUs) expect(limit).toBeGreaterThanOrEqual(floors[at]);
+            expect(limit).toBeLessThanOrEqual(quota);
           }
         }
         const shop = tenants.named('shop');

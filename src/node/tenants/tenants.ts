@@ -19,10 +19,15 @@ import { placeOfSpace, spaceNumberOf } from './database-numbers.ts';
 import { TenantState } from './tenant-state.ts';
 
 /**
- * For this long after taking over shards, a node applies whole memory and rate quotas instead of
- * shares, which may be outdated. By then the leader has received its new usage and demand.
+ * For this long after taking over shards, a node applies whole rate quotas, and lowers no memory
+ * share, because the shares may be outdated. By then the leader has received its new usage and demand.
  */
 const SETTLE_US = 3_000_000;
+/**
+ * Until the leader has the node's next heartbeat, it adds the whole size of those shards to each tenant's
+ * memory share. The node knows better, and ignores these shares.
+ */
+const UNREPORTED_US = 500_000;
 
 export class NamespaceState {
   readonly tenant: TenantState;
@@ -82,6 +87,7 @@ export class Tenants {
   #nodes = 1;
   /** Infinity: it has settled. */
   #settledAtUs = Infinity;
+  #reportedAtUs = -Infinity;
   /** When the next share expires. */
   #sharesEndUs = Infinity;
 
@@ -189,6 +195,7 @@ export class Tenants {
       const tenant = this.#byName.get(share.tenant);
       if (tenant === undefined) continue;
       tenant.setShare(share, nowUs + ttlMs * 1000);
+      if (nowUs >= this.#reportedAtUs) tenant.setMemoryShares(share);
       this.#sharesEndUs = Math.min(this.#sharesEndUs, nowUs + ttlMs * 1000);
       this.#limit(tenant, nowUs);
     }
@@ -221,6 +228,7 @@ export class Tenants {
     this.#nodes = Math.max(1, nodes);
     if (hasTaken) {
       this.#settledAtUs = nowUs + SETTLE_US;
+      this.#reportedAtUs = nowUs + UNREPORTED_US;
       this.#settle(true, nowUs);
     } else if (isOther) this.#limitAll(nowUs);
   }

@@ -41,7 +41,7 @@ class QuotaWorld extends AdminWorld {
     for (const name of this.members) this.addMember(name, NODES.includes(name) ? 'node' : 'proxy');
     this.until('shards are placed', () => this.leader.state.map.shards.length > 0);
     this.#secret = this.call('tenant.create', { name: 'shop', ...quotas }).secret;
-    // Nodes that have just taken shards apply the whole quota.
+    // Nodes that have just taken shards apply whole rates.
     this.run(3500);
   }
 
