@@ -21,6 +21,7 @@ import {
 } from '../../fleet/test-support.ts';
 import type { LoopStep } from '../../change/index.ts';
 import { put } from '../../store/test-support.ts';
+import { FreeMemory } from './free-memory.ts';
 import { NO_MEMORY } from './move-decision.ts';
 import { CapacityLoop } from '../nodes/index.ts';
 import { RepairLoop } from './repair.ts';
@@ -158,4 +159,19 @@ test('the memory size of a node is persisted when it changes', () => {
   const { commit } = loop.step(watch({ smaller: b }).tick(0), time);
   const record = nodeRecord('b', { memoryBytes: 32 * MIB });
   expect(commit?.transaction().changes).toContainEqual(put(METADATA_KEYS.node(b), record));
+});
+
+test('a node that has not reported yet takes only the copies that fit its memory', () => {
+  const { state } = watch({}).tick(0);
+  const reported = (node: NodeId) => (node === c ? undefined : heartbeatOf(node, {}));
+  const memory = new FreeMemory(watchOf(state, { heartbeatOf: reported }).tick(0), 0, []);
+  const move = {
+    shard: asShardId(0),
+    reason: 'repair',
+    from: null,
+    to: c,
+    toPrimary: false,
+  } as const;
+  const taken = Array.from({ length: 10 }, () => memory.take(move));
+  expect(taken.filter(Boolean)).toHaveLength(6);
 });

@@ -4,6 +4,7 @@ import {
   STALE_AFTER_MS,
   holders,
   takesShards,
+  type HeartbeatCall,
   type NodeId,
   type NodeRecord,
   type PlannedMove,
@@ -12,6 +13,8 @@ import {
 import type { Fleet } from '../../fleet/index.ts';
 import { NO_MEMORY } from './move-decision.ts';
 import type { Shortage } from './shortages.ts';
+
+type Usage = Pick<HeartbeatCall, 'memoryBytes' | 'usedBytes' | 'evictableBytes'>;
 
 export class FreeMemory {
   readonly #fleet: Fleet;
@@ -106,11 +109,12 @@ export class FreeMemory {
     return (primary === null ? undefined : this.#fleet.copyOf(primary, id)?.bytes) ?? 0;
   }
 
-  /** Unlimited for a node that has not reported yet, so that it may be tried. */
+  /** A node that has not reported yet, as after its restart, has at most the memory that it registered. */
   #freeBytes(node: NodeId): number {
-    const heartbeat = this.#fleet.members.get(node)?.heartbeat;
-    if (heartbeat === undefined) return Infinity;
-    const { memoryBytes, usedBytes, evictableBytes = 0 } = heartbeat;
+    const { members, state } = this.#fleet;
+    const registered = { memoryBytes: state.nodes.get(node)?.memoryBytes ?? 0, usedBytes: 0 };
+    const usage: Usage = members.get(node)?.heartbeat ?? registered;
+    const { memoryBytes, usedBytes, evictableBytes = 0 } = usage;
     return memoryBytes - usedBytes + evictableBytes - (this.#takenBytes.get(node) ?? 0);
   }
 }
