@@ -18,6 +18,8 @@ export class DomainAccount {
    * through `addCopyBytes` as records are added and removed.
    */
   copyBytes = 0;
+  /** What changes of the node's role have added to `ownBytes` so far, less what they have removed. */
+  takenBytes = 0;
   /** Reserved by suspended requests, and not yet used. Kept only in a root account. */
   reservedBytes = 0;
   /** See `Allocator.withhold`. They count against the limit. */
@@ -58,6 +60,11 @@ export class DomainAccount {
   addCopyBytes(bytes: number): void {
     this.copyBytes += bytes;
     this.#above?.addCopyBytes(bytes);
+  }
+
+  addTakenBytes(bytes: number): void {
+    this.takenBytes += bytes;
+    this.#above?.addTakenBytes(bytes);
   }
 
   addWithheldBytes(bytes: number): void {

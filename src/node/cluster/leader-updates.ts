@@ -109,7 +109,9 @@ export class LeaderUpdates implements MetaLinkHandler {
     }
     sizes.divide(cluster.routing.shardBySlot, map.shards.length);
     node.proxyHook?.mapChanged();
-    cluster.tenants.mapChanged(nodes.length, sizes.lead(map, cluster.self), nowUs);
+    const { copyBytes } = sizes;
+    const hasTaken = sizes.lead(map, cluster.self);
+    cluster.tenants.mapChanged(nodes.length, hasTaken, nowUs, sizes.copyBytes > copyBytes);
     gates.freezes.mapChanged(map);
     cluster.states.mapChanged(map, cluster.routing.nodes);
     node.warmRestart?.mapChanged();

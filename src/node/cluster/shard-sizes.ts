@@ -149,6 +149,7 @@ export class ShardSizes implements RecordObserver {
       for (const own of this.#byDomain) {
         if (own?.domain === undefined) continue;
         own.domain.addCopyBytes(sign * own.bytes[shard]);
+        own.domain.account.addTakenBytes(-sign * own.bytes[shard]);
         own.domain.volatileCopyBytes += sign * own.volatileBytes[shard];
       }
       this.copyBytes += sign * this.#total.bytes[shard];

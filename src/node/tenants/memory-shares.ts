@@ -5,14 +5,16 @@ interface Limited {
   readonly record: { readonly maxMemoryBytes?: number | undefined };
   /** The bytes of its records in the shards that the node leads. */
   readonly ownBytes: number;
+  /** See `DomainAccount`. */
+  readonly takenBytes: number;
 }
 
 interface Share {
   readonly bytes: number;
   /** The quota that it is a part of. */
   readonly ofBytes: number;
-  /** What its owner held when the node got it. */
-  readonly heldBytes: number;
+  /** Those of its owner when the node got it. */
+  readonly takenBytes: number;
 }
 
 export type MemoryShares = ReadonlyMap<Limited, Share>;
@@ -34,23 +36,22 @@ export function memorySharesOf(
 }
 
 /**
- * The shares of a node that has just taken over shards: each grows by what its owner has gained, and
- * by that data's part of the last of the quota. More would let a full tenant outgrow its quota, and other tenants would pay for that.
+ * The shares of a node that has just taken or handed over shards: each follows its owner's data, with that
+ * data's part of the last of the quota. More would let a full tenant outgrow its quota, at others' cost.
  */
-export function afterTakeover(shares: MemoryShares | undefined): MemoryShares {
+export function followingData(shares: MemoryShares): MemoryShares {
   return new Map(
-    [...(shares ?? [])].map(([owner, { heldBytes }]) => {
-      const gainedBytes = Math.max(0, owner.ownBytes - heldBytes);
-      return [
-        owner,
-        shareOf(owner, memoryLimitOf(owner, shares) + Math.ceil(gainedBytes / (1 - LAST_PART))),
-      ];
+    [...shares].map(([owner, { takenBytes }]) => {
+      const gainedBytes = (owner.takenBytes - takenBytes) / (1 - LAST_PART);
+      const bytes = Math.ceil(memoryLimitOf(owner, shares) + gainedBytes);
+      // A warm restart has loaded its data instead.
+      return [owner, shareOf(owner, Math.max(bytes, owner.ownBytes))];
     }),
   );
 }
 
-function shareOf({ record, ownBytes }: Limited, bytes: number): Share {
-  return { bytes, ofBytes: record.maxMemoryBytes ?? Infinity, heldBytes: ownBytes };
+function shareOf({ record, takenBytes }: Limited, bytes: number): Share {
+  return { bytes, ofBytes: record.maxMemoryBytes ?? Infinity, takenBytes };
 }
 
 /**

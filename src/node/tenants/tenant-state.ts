@@ -23,7 +23,7 @@ import type { ServiceCounter } from './service-counter.ts';
 import type { NamespaceState } from './tenants.ts';
 import { TokenBucket } from './token-bucket.ts';
 import {
-  afterTakeover,
+  followingData,
   memoryLimitOf,
   memorySharesOf,
   type MemoryShares,
@@ -174,6 +174,10 @@ export class TenantState {
     return this.account.ownBytes;
   }
 
+  get takenBytes(): number {
+    return this.account.takenBytes;
+  }
+
   /** The databases of all its namespaces. */
   *domains(): IterableIterator<Domain> {
     for (const { databases } of this.namespaces.values()) yield* databases.values();
@@ -241,6 +245,12 @@ export class TenantState {
     this.#memoryShares = memorySharesOf(share, this, this.#memoryFloors);
   }
 
+  /** The node leads other shards than before. Call `limit` afterwards. */
+  followData(): void {
+    this.#memoryShares &&= followingData(this.#memoryShares);
+    this.#memoryFloors &&= followingData(this.#memoryFloors);
+  }
+
   /** Call `limit` afterwards. */
   setConnectionShare(connections: number): void {
     this.#share = { ...this.#share, tenant: this.record.name, connections };
@@ -248,8 +258,7 @@ export class TenantState {
 
   /** Call `limit` afterwards. */
   set isSettling(isSettling: boolean) {
-    this.#memoryFloors = isSettling ? afterTakeover(this.#memoryShares) : undefined;
-    this.#memoryShares = this.#memoryFloors ?? this.#memoryShares;
+    this.#memoryFloors = isSettling ? (this.#memoryShares ?? new Map()) : undefined;
     this.#isShareStale ||= isSettling;
   }
 

@@ -345,7 +345,7 @@ describe('tenants', () => {
     };
     report(MIB, 0);
     expect([shop.account.bytesMax, shop.connectionsMax]).toEqual([MIB, 1]);
-    shop.account.addBytes(1.9 * MIB);
+    shop.account.addTakenBytes(1.9 * MIB);
     tenants.mapChanged(2, true, 1_000_000);
     // This share includes other tenants' data, and the next is based on the node's earlier shards.
     report(7 * MIB, 1_100_000);
@@ -359,6 +359,10 @@ describe('tenants', () => {
     expect(admitted(5_100_000)).toBeLessThan(60);
     report(2 * MIB, 6_000_000);
     expect(shop.account.bytesMax).toBe(2 * MIB);
+    // As at the end of a warm restart.
+    shop.account.addBytes(4 * MIB);
+    tenants.mapChanged(2, true, 7_000_000);
+    expect(shop.account.bytesMax).toBe(4 * MIB);
   });
 
   test('gain what is added to a memory quota before the next division', () => {

@@ -24,8 +24,8 @@ import { TenantState } from './tenant-state.ts';
  */
 const SETTLE_US = 3_000_000;
 /**
- * Until the leader has the node's next heartbeat, it adds the whole size of those shards to each tenant's
- * memory share. The node knows better, and ignores these shares.
+ * Until the leader has the node's next heartbeat, its memory shares include the shards that the node has
+ * handed over, and all tenants' data in those that it has taken. The node ignores these shares.
  */
 const UNREPORTED_US = 500_000;
 
@@ -58,6 +58,10 @@ export class NamespaceState {
   /** Bytes of records that the node is the primary of. */
   get ownBytes(): number {
     return this.#account?.ownBytes ?? 0;
+  }
+
+  get takenBytes(): number {
+    return this.#account?.takenBytes ?? 0;
   }
 
   /** @param bytesMax this node's part of its own quota */
@@ -222,20 +226,24 @@ export class Tenants {
    * @param nodes the number of nodes that share a quota equally until the leader divides it
    * @param hasTaken whether the node leads a shard in a new epoch, which changes its part of every
    * quota
+   * @param hasGiven whether it has handed over data
    */
-  mapChanged(nodes: number, hasTaken: boolean, nowUs: number): void {
+  mapChanged(nodes: number, hasTaken: boolean, nowUs: number, hasGiven = false): void {
     const isOther = this.#nodes !== Math.max(1, nodes);
     this.#nodes = Math.max(1, nodes);
     if (hasTaken) {
       this.#settledAtUs = nowUs + SETTLE_US;
+      this.#settle(true);
+    }
+    if (hasTaken || hasGiven) {
       this.#reportedAtUs = nowUs + UNREPORTED_US;
-      this.#settle(true, nowUs);
-    } else if (isOther) this.#limitAll(nowUs);
+      for (const tenant of this.#byName.values()) tenant.followData();
+    }
+    if (hasTaken || hasGiven || isOther) this.#limitAll(nowUs);
   }
 
-  #settle(isSettling: boolean, nowUs: number): void {
+  #settle(isSettling: boolean): void {
     for (const tenant of this.#byName.values()) tenant.isSettling = isSettling;
-    this.#limitAll(nowUs);
   }
 
   #limitAll(nowUs: number): void {
@@ -253,7 +261,8 @@ export class Tenants {
   tick(nowUs: number): void {
     if (nowUs >= this.#settledAtUs) {
       this.#settledAtUs = Infinity;
-      this.#settle(false, nowUs);
+      this.#settle(false);
+      this.#limitAll(nowUs);
     }
     if (nowUs < this.#sharesEndUs) return;
     this.#sharesEndUs = Infinity;

@@ -12,6 +12,7 @@ const STEP_MS = 50;
 /** `shop` has a quota. `idle` has none, and fills most of the remaining memory. */
 class World extends ScriptedCluster {
   peakBytes = 0;
+  keysAStep = 0;
   readonly #clients = new Map<string, SimClient>();
   #written = 0;
 
@@ -42,6 +43,7 @@ class World extends ScriptedCluster {
     const primaries = () => this.leadingPeer.state.map.shards.map(({ primary }) => primary);
     const before = primaries();
     this.peakBytes = 0;
+    this.keysAStep = Math.floor(keysASecond / 20);
     CHANGES[change](this);
     for (let step = 0; step < 60; step++) {
       // A failover ends its connection.
@@ -65,6 +67,12 @@ class World extends ScriptedCluster {
 
 const CHANGES: Record<string, (world: World) => void> = {
   'a switchover': (world) => world.call('shard.failover', { shard: 0 }),
+  'a switchover of each shard'(world) {
+    for (const { id } of world.leadingPeer.state.map.shards) {
+      world.call('shard.failover', { shard: id });
+      world.write('shop', 4, world.keysAStep);
+    }
+  },
   'a failover': (world) => world.process('n1').kill(),
   'a drain': (world) => world.call('node.drain', { node: 'n1' }),
 };
