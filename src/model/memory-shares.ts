@@ -17,6 +17,12 @@ const FULL_PART = 0.98;
 /** The largest fraction of its usage that a node cedes in one round to nodes below their share. */
 const EVENED_MAX = 0.01;
 
+/**
+ * For this long after a node has taken or handed over shards, it prefers its own shares. Until its next
+ * heartbeat, the leader's include the shards that it has handed over, and all tenants' data in the new ones.
+ */
+export const UNREPORTED_US = 500_000;
+
 export interface Holding<Id> {
   readonly node: Id;
   /** Bytes of the shards that it leads. */

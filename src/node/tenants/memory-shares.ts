@@ -1,20 +1,19 @@
 /** A node's shares of a tenant's memory quotas, as the leader has last divided them. */
+import type { DomainAccount } from '../../engine/index.ts';
 import { LAST_PART, type QuotaShare } from '../../model/index.ts';
 
 interface Limited {
   readonly record: { readonly maxMemoryBytes?: number | undefined };
-  /** The bytes of its records in the shards that the node leads. */
-  readonly ownBytes: number;
-  /** See `DomainAccount`. */
-  readonly takenBytes: number;
+  readonly account: DomainAccount;
 }
 
 interface Share {
   readonly bytes: number;
   /** The quota that it is a part of. */
   readonly ofBytes: number;
-  /** Those of its owner when the node got it. */
+  /** Those of its owner's account when the node got it. */
   readonly takenBytes: number;
+  readonly copyBytes: number;
 }
 
 export type MemoryShares = ReadonlyMap<Limited, Share>;
@@ -38,20 +37,25 @@ export function memorySharesOf(
 /**
  * The shares of a node that has just taken or handed over shards: each follows its owner's data, with that
  * data's part of the last of the quota. More would let a full tenant outgrow its quota, at others' cost.
+ *
+ * What has left the node's replicas since then is room that their primaries had, and is added too.
  */
 export function followingData(shares: MemoryShares): MemoryShares {
   return new Map(
-    [...shares].map(([owner, { takenBytes }]) => {
-      const gainedBytes = (owner.takenBytes - takenBytes) / (1 - LAST_PART);
-      const bytes = Math.ceil(memoryLimitOf(owner, shares) + gainedBytes);
+    [...shares].map(([owner, share]) => {
+      const { takenBytes, copyBytes, ownBytes } = owner.account;
+      const gainedBytes = takenBytes - share.takenBytes;
+      const freedBytes = Math.max(0, share.copyBytes - copyBytes - gainedBytes);
+      const addedBytes = Math.ceil((gainedBytes + freedBytes) / (1 - LAST_PART));
+      const bytes = memoryLimitOf(owner, shares) + addedBytes;
       // A warm restart has loaded its data instead.
-      return [owner, shareOf(owner, Math.max(bytes, owner.ownBytes))];
+      return [owner, shareOf(owner, Math.max(bytes, ownBytes))];
     }),
   );
 }
 
-function shareOf({ record, takenBytes }: Limited, bytes: number): Share {
-  return { bytes, ofBytes: record.maxMemoryBytes ?? Infinity, takenBytes };
+function shareOf({ record, account: { takenBytes, copyBytes } }: Limited, bytes: number): Share {
+  return { bytes, ofBytes: record.maxMemoryBytes ?? Infinity, takenBytes, copyBytes };
 }
 
 /**

@@ -72,6 +72,8 @@ export function familyCounts(families: number = COMMAND_GROUPS.length): FamilyCo
 const NOTHING_DONE = familyCounts(0);
 /** A refused connection counts as demand for this long, so that its retry finds a larger share. */
 const REFUSED_WANTED_US = 5_000_000;
+/** The leader divides a memory quota once a second. */
+const MEMORY_SHARE_OLD_US = 1_500_000;
 /** How long a client is paused after it was shed. */
 const SHED_WAIT_MS = 250;
 
@@ -135,6 +137,7 @@ export class TenantState {
   #isShed = false;
   #share: QuotaShare | undefined;
   #memoryShares: MemoryShares | undefined;
+  #memorySharedAtUs = -Infinity;
   /** Set while the node has just taken over shards, and the leader's shares may be too low for them. */
   #memoryFloors: MemoryShares | undefined;
   /** The share predates the takeover, when the node may have led no shards. */
@@ -168,14 +171,6 @@ export class TenantState {
     const load = this.#recentLoad;
     this.#recentLoad = undefined;
     return load;
-  }
-
-  get ownBytes(): number {
-    return this.account.ownBytes;
-  }
-
-  get takenBytes(): number {
-    return this.account.takenBytes;
   }
 
   /** The databases of all its namespaces. */
@@ -240,8 +235,14 @@ export class TenantState {
     this.#isShareStale = false;
   }
 
-  /** Call `limit` afterwards. */
-  setMemoryShares(share: QuotaShare): void {
+  /**
+   * Call `limit` afterwards.
+   *
+   * @param mayBeWrong whether it is taken only in place of an old one
+   */
+  setMemoryShares(share: QuotaShare, mayBeWrong: boolean, nowUs: number): void {
+    if (mayBeWrong && nowUs < this.#memorySharedAtUs + MEMORY_SHARE_OLD_US) return;
+    this.#memorySharedAtUs = nowUs;
     this.#memoryShares = memorySharesOf(share, this, this.#memoryFloors);
   }
 
@@ -258,6 +259,8 @@ export class TenantState {
 
   /** Call `limit` afterwards. */
   set isSettling(isSettling: boolean) {
+    // The leader has stopped dividing the quota, as it does once the tenant has no keys.
+    if (isSettling && this.#shareEndsUs === Infinity) this.#memoryShares = undefined;
     this.#memoryFloors = isSettling ? (this.#memoryShares ?? new Map()) : undefined;
     this.#isShareStale ||= isSettling;
   }

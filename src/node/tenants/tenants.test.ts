@@ -365,6 +365,47 @@ describe('tenants', () => {
     expect(shop.account.bytesMax).toBe(4 * MIB);
   });
 
+  describe('that were full when their replica last got a memory share', () => {
+    function replica() {
+      const { tenants } = createTenants();
+      const records = [tenantOf('shop', 1, { maxMemoryBytes: 1000 })];
+      tenants.apply(tenantsPush(2, records, [namespaceOf('shop', 'default', 1)]), 0);
+      const { account } = tenants.named('shop') ?? expect.unreachable();
+      const copy = (bytes: number): void => {
+        account.addBytes(bytes);
+        account.addCopyBytes(bytes);
+      };
+      const share = (memoryBytes: number, nowUs: number): void =>
+        tenants.applyQuotas({ ttlMs: 4000, shares: [{ tenant: 'shop', memoryBytes }] }, nowUs);
+      copy(950);
+      share(0, 0);
+      return { tenants, account, copy, share };
+    }
+
+    test('have what they have freed since then after its promotion', () => {
+      const { tenants, account, copy } = replica();
+      copy(-475);
+      tenants.mapChanged(2, true, 100_000);
+      expect(account.bytesMax).toBe(500);
+    });
+
+    test('have their whole quota after its promotion if that share has expired', () => {
+      const { tenants, account } = replica();
+      tenants.tick(5_000_000);
+      tenants.mapChanged(2, true, 5_000_000);
+      expect(account.bytesMax).toBe(1000);
+    });
+
+    test('get a new one even if its shards never stop changing', () => {
+      const { tenants, account, share } = replica();
+      for (let nowUs = 0; nowUs < 2_000_000; nowUs += 100_000) {
+        tenants.mapChanged(2, true, nowUs);
+        share(600, nowUs + 1000);
+      }
+      expect(account.bytesMax).toBe(600);
+    });
+  });
+
   test('gain what is added to a memory quota before the next division', () => {
     const { tenants } = createTenants();
     const push = (revision: number, maxMemoryBytes: number): void => {

@@ -11,6 +11,7 @@ import {
   type Namespace,
   type Push,
   type Tenant,
+  UNREPORTED_US,
 } from '../../model/index.ts';
 import { DOMAIN_MAX, DomainAccount, type Domain, type Engine } from '../../engine/index.ts';
 import { invariant } from '../../base/runtime/index.ts';
@@ -23,11 +24,6 @@ import { TenantState } from './tenant-state.ts';
  * share, because the shares may be outdated. By then the leader has received its new usage and demand.
  */
 const SETTLE_US = 3_000_000;
-/**
- * Until the leader has the node's next heartbeat, its memory shares include the shards that the node has
- * handed over, and all tenants' data in those that it has taken. The node ignores these shares.
- */
-const UNREPORTED_US = 500_000;
 
 export class NamespaceState {
   readonly tenant: TenantState;
@@ -58,10 +54,6 @@ export class NamespaceState {
   /** Bytes of records that the node is the primary of. */
   get ownBytes(): number {
     return this.#account?.ownBytes ?? 0;
-  }
-
-  get takenBytes(): number {
-    return this.#account?.takenBytes ?? 0;
   }
 
   /** @param bytesMax this node's part of its own quota */
@@ -199,7 +191,7 @@ export class Tenants {
       const tenant = this.#byName.get(share.tenant);
       if (tenant === undefined) continue;
       tenant.setShare(share, nowUs + ttlMs * 1000);
-      if (nowUs >= this.#reportedAtUs) tenant.setMemoryShares(share);
+      tenant.setMemoryShares(share, nowUs < this.#reportedAtUs, nowUs);
       this.#sharesEndUs = Math.min(this.#sharesEndUs, nowUs + ttlMs * 1000);
       this.#limit(tenant, nowUs);
     }

@@ -20,6 +20,7 @@ import {
   shardWeights,
   type QuotaShare,
   type TenantUsage,
+  UNREPORTED_US,
 } from '../../../model/index.ts';
 import { holdingsOf, ledBy, type NodeHoldings } from './holdings.ts';
 import {
@@ -37,6 +38,8 @@ import { CONTROLLER_RULES, type ControllerRules } from '../../rules.ts';
 const EVERY_US = 1_000_000;
 /** Minimum interval between divisions when maps change in quick succession. */
 const EVERY_MAP_US = 100_000;
+/** A new map is divided again as soon as its nodes accept memory shares. */
+const AFTER_MAP_US = UNREPORTED_US + EVERY_MAP_US;
 /** After this, a node drops the shares of a tenant that is idle. */
 const TTL_MS = 4000;
 /** How often to check for outgrown shares: the heartbeat interval. */
@@ -98,9 +101,9 @@ export class QuotaLoop implements ControllerLoop {
       ? [...this.#due(all)]
       : [...all].filter(([name, usages]) => this.#isOutgrown(state, name, usages));
     if (isDue) {
+      this.#dueAtUs = nowUs + (map.epoch === this.#mapEpoch ? EVERY_US : AFTER_MAP_US);
       this.#mapEpoch = map.epoch;
       this.#dividedAtUs = nowUs;
-      this.#dueAtUs = nowUs + EVERY_US;
       const names = new Set(due.map(([name]) => name));
       for (const name of this.#divided.keys()) if (!names.has(name)) this.#divided.delete(name);
     }

@@ -33,7 +33,7 @@ class World extends ScriptedCluster {
         this.#clients.set(tenant, this.connect('x1', ['AUTH', tenant, 'any']));
       const sets = Array.from({ length: keysAStep }, () => ['SET', `${this.#written++}`, VALUE]);
       this.#clients.get(tenant)?.send(...sets);
-      const bytes = this.#statesOf('shop').reduce((sum, { ownBytes }) => sum + ownBytes, 0);
+      const bytes = this.#statesOf('shop').reduce((sum, it) => sum + it.account.ownBytes, 0);
       this.peakBytes = Math.max(this.peakBytes, bytes);
     }
   }
@@ -73,8 +73,20 @@ const CHANGES: Record<string, (world: World) => void> = {
       world.write('shop', 4, world.keysAStep);
     }
   },
+  'a switchover each second'(world) {
+    for (let shard = 0; shard < 7; shard++, world.write('shop', 19, world.keysAStep))
+      world.call('shard.failover', { shard: shard % 3 });
+  },
   'a failover': (world) => world.process('n1').kill(),
   'a drain': (world) => world.call('node.drain', { node: 'n1' }),
+};
+/** The highest usage in quotas, where it is above a tenth more. */
+const PEAKS: Partial<Record<string, number>> = {
+  // For one division, the leader takes what a failed node held to be free.
+  'a failover': 1.25,
+  // Each adds some room, which the leader reclaims only once the map stays the same.
+  'a switchover each second': 1.2,
+  'a switchover of each shard': 1.3,
 };
 const CASES = [3, 24].flatMap((shards) => Object.keys(CHANGES).map((it) => [shards, it] as const));
 
@@ -83,8 +95,7 @@ test.each(CASES)('with %i shards, a full tenant keeps to its quota in %s', (shar
   world.write('shop', 160, 8);
   world.writeDuring(change, 200);
   expect(world.peakBytes / QUOTA_BYTES).toBeGreaterThan(0.95);
-  // For one division, the leader takes what a failed node held to be free.
-  expect(world.peakBytes / QUOTA_BYTES).toBeLessThan(change === 'a failover' ? 1.25 : 1.1);
+  expect(world.peakBytes / QUOTA_BYTES).toBeLessThan(PEAKS[change] ?? 1.1);
   // Two nodes have no room for two copies of both tenants.
   if (change !== 'a drain') expect(world.evicted('idle')).toBe(0);
 });
