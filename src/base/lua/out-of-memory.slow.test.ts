@@ -24,6 +24,7 @@ test.each(TABLES.flatMap((table) => INSERTIONS.map((insertion) => [table, insert
       for _ = 1, ${FAILURES} do if not pcall(insert) then failures = failures + 1 end end
       kept = nil
       collectgarbage()
+      assert(failures > ${FAILURES / 2}, 'the memory was not full')
       return failures + size() - before`;
     expect(lua.load(Buffer.from(program), '@test')).toBe(true);
     lua.call(0, 1);

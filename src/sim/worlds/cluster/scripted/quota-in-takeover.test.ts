@@ -1,6 +1,6 @@
 /** While shards change hands, a memory quota neither lapses nor costs its tenant keys that fit it. */
 import { expect, test } from 'vitest';
-import type { SimClient } from '../../../../../test/harness/simulated/client.ts';
+import { sampled } from '../../../../../test/harness/effort.ts';
 import { ScriptedCluster } from '../../../../../test/harness/simulated/cluster.ts';
 import { createTenants, DEFAULT_ACCOUNT } from '../tenants.ts';
 
@@ -12,8 +12,8 @@ const STEP_MS = 50;
 /** `shop` has a quota. `idle` has none, and fills most of the remaining memory. */
 class World extends ScriptedCluster {
   peakBytes = 0;
-  keysAStep = 0;
-  readonly #clients = new Map<string, SimClient>();
+  #keysAStep = 0;
+  #due = 0;
   #written = 0;
 
   constructor(shards: number) {
@@ -27,31 +27,30 @@ class World extends ScriptedCluster {
     this.write('idle', 32, 16);
   }
 
-  write(tenant: string, steps: number, keysAStep: number): void {
+  /** @param keysAStep may be a fraction */
+  write(tenant: string, steps: number, keysAStep = this.#keysAStep): void {
     for (let step = 0; step < steps; step++, this.run(STEP_MS)) {
-      if (!this.#clients.has(tenant))
-        this.#clients.set(tenant, this.connect('x1', ['AUTH', tenant, 'any']));
-      const sets = Array.from({ length: keysAStep }, () => ['SET', `${this.#written++}`, VALUE]);
-      this.#clients.get(tenant)?.send(...sets);
-      const bytes = this.#statesOf('shop').reduce((sum, it) => sum + it.account.ownBytes, 0);
-      this.peakBytes = Math.max(this.peakBytes, bytes);
+      // A failover ends a connection.
+      const client = this.connect('x1', ['AUTH', tenant, 'any']);
+      for (this.#due += keysAStep; this.#written < this.#due; this.#written++)
+        client.send(['SET', `${this.#written}`, VALUE]);
+      this.peakBytes = Math.max(this.peakBytes, this.bytes('shop'));
     }
   }
 
-  /** Makes the change, and writes for six seconds. */
-  writeDuring(change: string, keysASecond: number): void {
+  /** Writes during the change, and for six seconds after it. */
+  writeDuring(change: string, keysAStep: number): void {
     const primaries = () => this.leadingPeer.state.map.shards.map(({ primary }) => primary);
     const before = primaries();
     this.peakBytes = 0;
-    this.keysAStep = Math.floor(keysASecond / 20);
+    this.#keysAStep = keysAStep;
     CHANGES[change](this);
-    for (let step = 0; step < 60; step++) {
-      // A failover ends its connection.
-      this.#clients.clear();
-      this.write('shop', 1, Math.ceil(keysASecond / 20));
-      this.write('shop', 1, Math.floor(keysASecond / 20));
-    }
+    this.write('shop', 120);
     expect(primaries()).not.toEqual(before);
+  }
+
+  bytes(tenant: string): number {
+    return this.#statesOf(tenant).reduce((sum, it) => sum + it.account.ownBytes, 0);
   }
 
   evicted(tenant: string): number {
@@ -70,11 +69,11 @@ const CHANGES: Record<string, (world: World) => void> = {
   'a switchover of each shard'(world) {
     for (const { id } of world.leadingPeer.state.map.shards) {
       world.call('shard.failover', { shard: id });
-      world.write('shop', 4, world.keysAStep);
+      world.write('shop', 4);
     }
   },
   'a switchover each second'(world) {
-    for (let shard = 0; shard < 7; shard++, world.write('shop', 19, world.keysAStep))
+    for (let shard = 0; shard < 7; shard++, world.write('shop', 19))
       world.call('shard.failover', { shard: shard % 3 });
   },
   'a failover': (world) => world.process('n1').kill(),
@@ -90,21 +89,31 @@ const PEAKS: Partial<Record<string, number>> = {
 };
 const CASES = [3, 24].flatMap((shards) => Object.keys(CHANGES).map((it) => [shards, it] as const));
 
-test.each(CASES)('with %i shards, a full tenant keeps to its quota in %s', (shards, change) => {
-  const world = new World(shards);
-  world.write('shop', 160, 8);
-  world.writeDuring(change, 200);
-  expect(world.peakBytes / QUOTA_BYTES).toBeGreaterThan(0.95);
-  expect(world.peakBytes / QUOTA_BYTES).toBeLessThan(PEAKS[change] ?? 1.1);
-  // Two nodes have no room for two copies of both tenants.
-  if (change !== 'a drain') expect(world.evicted('idle')).toBe(0);
-});
+test.each(sampled(CASES, 5))(
+  'with %i shards, a full tenant keeps to its quota in %s',
+  (shards, change) => {
+    const world = new World(shards);
+    world.write('shop', 160, 8);
+    const idleBytes = world.bytes('idle');
+    expect(idleBytes).toBeGreaterThan(7.5 * MIB);
+    world.writeDuring(change, 10);
+    // More than it could have evicted before the change, so it has gone on writing.
+    expect(world.evicted('shop')).toBeGreaterThan(1000);
+    expect(world.peakBytes / QUOTA_BYTES).toBeGreaterThan(0.95);
+    expect(world.peakBytes / QUOTA_BYTES).toBeLessThan(PEAKS[change] ?? 1.1);
+    // Two nodes have no room for two copies of both tenants.
+    if (change !== 'a drain') expect(world.bytes('idle')).toBe(idleBytes);
+  },
+);
 
-test.each(CASES)('with %i shards, a nearly full one loses no key in %s', (shards, change) => {
-  const world = new World(shards);
-  world.write('shop', 84, 8);
-  world.run(2000);
-  world.writeDuring(change, 10);
-  expect(world.peakBytes / QUOTA_BYTES).toBeGreaterThan(0.9);
-  expect(world.evicted('shop')).toBe(0);
-});
+test.each(sampled(CASES, 5))(
+  'with %i shards, a nearly full one loses no key in %s',
+  (shards, change) => {
+    const world = new World(shards);
+    world.write('shop', 86, 8);
+    world.run(2000);
+    world.writeDuring(change, 1 / 4);
+    expect(world.peakBytes / QUOTA_BYTES).toBeGreaterThan(0.9);
+    expect(world.evicted('shop')).toBe(0);
+  },
+);
