@@ -124,6 +124,7 @@ Every stop after a write is [reported](durability.md#data-loss-events).
 - In a cluster, a script can flush a database only in a one-shard tenant.
 - \`server\` is another name for \`redis\`, as in Valkey. Valkey's constants, such as \`server.VALKEY_VERSION\`, are not defined.
 - Read-only scripts and functions can call \`PFCOUNT\`, which Redis refuses.
+- As in Redis 7.0, \`redis.acl_check_cmd\` accepts a wrong number of arguments, and checks those that it gets.
 - \`TIME\` advances during a script or transaction. Keys still expire by the time of its start.
 - \`pairs\` returns nothing for \`_G\` and for libraries such as \`string\`.
 

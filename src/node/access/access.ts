@@ -157,13 +157,15 @@ function denialIn(set: CompiledSet, call: Arguments, command: RuledCommand): Den
   const keys = command.keysOf(call);
   for (let key = 0; key < keys.count && !keys.areChannels && !set.hasAllKeys; key++) {
     const index = keys.at(key);
+    // A script may ask about a command with too few arguments.
+    if (index >= call.count) break;
     if (set.allowsKey(bytes, starts[index], ends[index], keys.accessAt(key, call))) continue;
     return { reason: 'key', object: call.text(index) };
   }
   const isOnAllKeys = typeof needsAllKeys === 'boolean' ? needsAllKeys : needsAllKeys(call);
   if (isOnAllKeys && !set.hasAllKeys) return { reason: 'key', object: '*' };
   if (channels === undefined) return undefined;
-  const last = channels === 'publishes' ? 2 : call.count;
+  const last = channels === 'publishes' ? Math.min(2, call.count) : call.count;
   for (let index = 1; index < last; index++) {
     if (set.allowsChannel(call.copy(index), channels === 'patterns')) continue;
     return { reason: 'channel', object: call.text(index) };

@@ -240,6 +240,20 @@ test('INFO and ACL DRYRUN are consistent with the ACL rules', () => {
   expect(admin.ask(['ACL', 'DRYRUN', 'app', 'GET', 'x'])).toContain('no permissions');
 });
 
+test('redis.acl_check_cmd does not take missing arguments from the command before it', () => {
+  const world = new TenantWorld();
+  world.setRules('+@all ~a* &a*');
+  const user = world.client('shop:app');
+  const script = `redis.acl_check_cmd('MGET', 'z', 'z', 'z', 'z')
+    return tostring(redis.acl_check_cmd(unpack(ARGV)))`;
+  for (const { fullName, arity, subcommands, needsAllKeys } of world.cacheNode.table.all()) {
+    if (subcommands.size > 0 || needsAllKeys !== false) continue;
+    for (const words = fullName.split('|'); words.length < Math.abs(arity); words.push('a'))
+      expect(user.ask(['EVAL', script, '0', ...words]), words.join(' ')).toContain('true');
+  }
+  expect(user.ask(['EVAL', script, '0', 'COPY', 'z'])).toContain('false');
+});
+
 test('an exception outside a command closes its connection, and no other', () => {
   const world = new TenantWorld();
   const [victim, other] = [world.client('shop'), world.client('shop')];
