@@ -26,7 +26,6 @@ function isShort(call: Call, node: NodeParts, index: number, kind: ChannelKind):
 
 function change(call: Call, node: NodeParts, kind: ChannelKind, isBegun: boolean): Rest {
   for (let at = 1; isBegun && at < call.count; at++) if (!isShort(call, node, at, kind)) return;
-  node.atomic.messages.hasSubscribed ||= node.atomic.hasParts;
   const read = node.pubSub.change(call, kind, isBegun);
   return read && replyInSteps(call, node, read);
 }

@@ -159,7 +159,7 @@ export class AtomicExecution {
     this.mayWrite = mayWrite;
     this.hasParts = hasParts;
     this.isCutShort = this.hasUsedCode = this.hasSwapped = false;
-    this.messages.areCounted = this.messages.hasSubscribed = false;
+    this.messages.areCounted = this.messages.hasSubscribed = this.messages.hasSent = false;
     this.claim.headroomFailures = 0;
     this.#node.cluster?.replication.writer.beginAtomic();
   }
@@ -203,7 +203,7 @@ export class AtomicExecution {
     this.#replicate(call);
     this.isPublishing = true;
     yield* this.messages.send();
-    this.isPublishing = false;
+    this.isPublishing = this.messages.areCounted = this.messages.hasSent = false;
     afterwards?.();
   }
 

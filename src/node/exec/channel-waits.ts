@@ -1,6 +1,6 @@
 /**
- * When a Pub/Sub command waits for its tenant's suspended work. Channels belong to the tenant, so that
- * is the work of all its namespaces.
+ * When a Pub/Sub command, or a transaction that has one, waits for its tenant's suspended work. Channels
+ * belong to the tenant, so that is the work of all its namespaces.
  *
  * - While messages are delivered, all wait: a subscriber gets all of them, in one run, or none.
  * - So do all once a transaction has changed subscriptions.
@@ -10,8 +10,19 @@
  * - A proxy's subscription never waits, because its clients would miss events.
  */
 import type { Session } from '../connection/session.ts';
-import type { Command } from './command.ts';
+import { TRAIT, type Command } from './command.ts';
 import type { SuspendedWork } from './suspended-work.ts';
+import { transactionOf } from './transaction.ts';
+
+export type ChannelUse = 'changes' | 'uses' | undefined;
+
+/** Whether the request changes subscriptions, or else depends on them. */
+export function channelUseOf(session: Session, command: Command): ChannelUse {
+  if (command.fullName === 'reset') return session.subscriptions && 'changes';
+  const traits = command.isExec ? (transactionOf(session)?.traits ?? 0) : command.traits;
+  if (traits & TRAIT.subscription) return 'changes';
+  return traits & TRAIT.pubSub ? 'uses' : undefined;
+}
 
 export class ChannelWaits {
   /** By client: the work that its command first found. */
@@ -27,12 +38,11 @@ export class ChannelWaits {
     return this.#waiting.has(session);
   }
 
-  mustWait(session: Session, { fullName }: Command, ofTenant: readonly SuspendedWork[]): boolean {
-    const isChange = fullName.endsWith('subscribe');
+  mustWait(session: Session, isChange: boolean, ofTenant: readonly SuspendedWork[]): boolean {
     if (isChange && session.origin.kind === 'proxy') return false;
     const awaited = ofTenant.filter(
-      ({ atomic: { isPublishing, messages } }) =>
-        isPublishing || messages.hasSubscribed || (isChange && messages.areCounted),
+      ({ atomic: { messages } }) =>
+        messages.hasSent || messages.hasSubscribed || (isChange && messages.areCounted),
     );
     // A client that is closing holds nobody back.
     if (awaited.length === 0 || session.isClosing) return awaited.length > 0;
@@ -46,8 +56,8 @@ export class ChannelWaits {
   }
 
   /** Whether the client's script or transaction must wait for such a command. */
-  holdsBack({ namespace }: Session): boolean {
-    return this.#overdue.has(namespace?.tenant);
+  holdsBack(session: Session): boolean {
+    return this.#overdue.has(session.namespace?.tenant) && !this.#waiting.has(session);
   }
 
   /**

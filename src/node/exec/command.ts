@@ -27,6 +27,8 @@ export const TRAIT = Object.freeze({
   deniesOom: 16,
   stateful: 32,
   blocking: 64,
+  pubSub: 128,
+  subscription: 256,
 });
 
 /** Hot paths read these fields, not those of `spec`, whose shape differs between commands. */
@@ -221,6 +223,8 @@ const traitsOf = (command: Command): number =>
   (command.isOnAllKeys ? TRAIT.onAllKeys : 0) |
   (command.deniesOom ? TRAIT.deniesOom : 0) |
   (command.isBlocking ? TRAIT.blocking : 0) |
+  (command.spec.group === 'pubsub' ? TRAIT.pubSub : 0) |
+  (command.fullName.endsWith('subscribe') ? TRAIT.subscription : 0) |
   (command.isBlocking || command.isStateless ? 0 : TRAIT.stateful);
 
 function isOfConnection({ group, flags, keys }: CommandSpec): boolean {

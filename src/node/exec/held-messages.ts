@@ -13,6 +13,8 @@ export class HeldMessages {
   areCounted = false;
   /** Whether a transaction has changed subscriptions, which others must not notice yet. */
   hasSubscribed = false;
+  /** Whether it has begun to send, so that no other message may come between. */
+  hasSent = false;
   readonly #sends: Array<() => Work> = [];
   #bytes = 0;
   #names: Set<string> | undefined;
@@ -43,13 +45,12 @@ export class HeldMessages {
   *send(): Work {
     this.#bytes = 0;
     this.#names = undefined;
-    this.areCounted = false;
+    this.hasSent = true;
     for (const send of this.#sends.splice(0)) yield* send();
   }
 
   discard(): void {
     this.#bytes = this.#sends.length = 0;
     this.#names = undefined;
-    this.areCounted = false;
   }
 }

@@ -147,7 +147,7 @@ export class LongReads {
   #nextOf(lane: Lane): LongRead | undefined {
     const { clientMemory, runtime } = this.#node;
     const due = [...lane.reads].filter(({ hasBegunReply }) => hasBegunReply);
-    const ready = [...lane.reads].filter((it) => !it.hasBegunReply && !it.reading.space.isWaiting);
+    const ready = [...lane.reads].filter((it) => !it.hasBegunReply && !it.reading.isWaiting);
     const holder = ready.find(({ reading }) => reading.space.claimBytes > 0);
     const building = holder === undefined ? ready : [...new Set([holder, ...ready])];
     const isBeingRead =

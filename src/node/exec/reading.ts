@@ -24,6 +24,8 @@ export interface Read {
   readonly isStreamed?: boolean;
   /** Whether it takes effect in its last step, so that earlier messages precede its reply. */
   readonly isEffectiveLast?: boolean;
+  /** Whether it cannot go on now. */
+  readonly isWaiting?: () => boolean;
   /**
    * Writes the reply. Unless it needs the lock, it must not use the call after yielding. If it also
    * gets small inputs, call a top-level generator: V8 takes microseconds to set up each new generator
@@ -75,6 +77,10 @@ export class Reading {
   /** The memory that it holds for its client. */
   get bytes(): number {
     return this.reply.bytes + (this.snapshot?.bytes ?? 0);
+  }
+
+  get isWaiting(): boolean {
+    return this.space.isWaiting || this.read.isWaiting?.() === true;
   }
 
   *underLock(call: Call): Work {

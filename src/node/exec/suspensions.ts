@@ -40,7 +40,7 @@ import type { NamespaceState } from '../tenants/tenants.ts';
 import { NO_KEYS, type KeyCounts } from './added-keys.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
-import { ChannelWaits } from './channel-waits.ts';
+import { channelUseOf, ChannelWaits, type ChannelUse } from './channel-waits.ts';
 import type { Command } from './command.ts';
 import { FollowersTurns, type Keyspace } from './followers-turns.ts';
 import { Handovers } from './handovers.ts';
@@ -286,6 +286,15 @@ export class Suspensions {
     });
   }
 
+  /** Whether this use of its tenant's channels has to wait. Ask again until it does not. */
+  delaysChannels(session: Session, use: ChannelUse): boolean {
+    const mustWait =
+      use !== undefined &&
+      this.#channelWaits.mustWait(session, use === 'changes', this.#workOf(session));
+    if (!mustWait) this.#endChannelWait(session);
+    return mustWait;
+  }
+
   #endChannelWait(client: Session): void {
     if (this.#channelWaits.end(client)) this.#resumeBlocked();
   }
@@ -294,18 +303,20 @@ export class Suspensions {
   blocks(call: Call, command: Command): boolean {
     const { session } = call;
     if (this.#node.waiting.isServing) return false;
-    const isOfPubSub = command.spec.group === 'pubsub';
-    const mayDisturb =
-      isOfPubSub && this.#channelWaits.mustWait(session, command, this.#workOf(session));
-    if (!mayDisturb) this.#endChannelWait(session);
+    const mayDisturb = this.delaysChannels(session, channelUseOf(session, command));
     const isHeldBack = command.usesKeyspace && this.followers.holdsBack(call, command);
     const isLocked = command.usesKeyspace && this.locks(session);
     const hasNoPlace = command.usesKeyspace && !isLocked && this.#hasNoPlace(session, command);
     const isOwnWait =
-      command.usesKeyspace && (isHeldBack || isLocked || this.handovers.holdsBack(call, command));
-    const mustWait = command.usesKeyspace
-      ? isOwnWait || hasNoPlace || this.memory.delays(call, command)
-      : mayDisturb || this.#wouldDisturb(session, command);
+      mayDisturb ||
+      isHeldBack ||
+      isLocked ||
+      (command.usesKeyspace && this.handovers.holdsBack(call, command));
+    const mustWait =
+      isOwnWait ||
+      (command.usesKeyspace
+        ? hasNoPlace || this.memory.delays(call, command)
+        : this.#wouldDisturb(session, command));
     if (!mustWait) return false;
     // Otherwise the next request of a pipeline, or a busier namespace, would overtake it after every turn.
     if (isHeldBack) this.#keepsPlace.set(session, () => Boolean(this.followers.of(session)));

@@ -7,6 +7,7 @@ import { reserveInSteps } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import { markKeyCounts } from './added-keys.ts';
 import type { Call } from './call.ts';
+import { TRAIT } from './command.ts';
 import { abortedBy, ERRORS, replyTooLong } from './errors.ts';
 import { inSlices, type CommandHost } from './long-work.ts';
 import { restoreRequest, saveRequest, type SavedRequest } from './saved-request.ts';
@@ -134,9 +135,10 @@ class TransactionRun {
 
   /** Stops at a command that may have to pause, and returns the rest of that. */
   #runCommands(): Rest {
-    const { count, hasScripts } = this.#transaction;
+    const { count, traits } = this.#transaction;
+    const hasPauses = (traits & (TRAIT.script | TRAIT.subscription)) !== 0;
     while (this.#index < count && this.#refusal === undefined) {
-      const mayPause = hasScripts || this.#hasLargeReply() || this.#isPauseDue();
+      const mayPause = hasPauses || this.#hasLargeReply() || this.#isPauseDue();
       const rest = mayPause ? this.#performAfterPauses() : this.#perform();
       if (rest !== undefined) return rest;
     }
@@ -168,6 +170,11 @@ class TransactionRun {
     }
     if (this.#isPauseDue()) yield;
     transaction.seek(this.#index);
+    if (transaction.command.traits & TRAIT.subscription) {
+      // Earlier messages go to the earlier subscriptions.
+      atomic.messages.hasSubscribed = true;
+      yield* inSlices(atomic, call, atomic.messages.send(), true);
+    }
     // A script may have used up the reservation.
     const mayLack = transaction.hasScripts && this.#overrun === undefined;
     while (mayLack && suspensions.memory.delaysPart(call.load(transaction), transaction.command))

@@ -91,6 +91,11 @@ export class Transaction implements OpenTransaction, QueuedRequest {
     return (this.#traits & TRAIT.script) !== 0;
   }
 
+  /** The bits of `TRAIT` that any of its commands has. */
+  get traits(): number {
+    return this.#traits;
+  }
+
   /** Whether one of its commands, such as `DBSIZE`, is on all keys. */
   get isOnAllKeys(): boolean {
     return (this.#traits & TRAIT.onAllKeys) !== 0;

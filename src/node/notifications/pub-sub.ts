@@ -48,7 +48,10 @@ export interface PubSubHost extends LongStallHost {
     readonly messages: HeldMessages;
     join(): void;
   };
-  readonly suspensions: { allows(session: Session, slot: undefined): boolean };
+  readonly suspensions: {
+    allows(session: Session, slot: undefined): boolean;
+    delaysChannels(session: Session, use: 'changes'): boolean;
+  };
   /** Disconnects a client that may not keep its subscriptions. */
   rightsChanged(session: Session): void;
   readonly proxyHook: unknown;
@@ -99,12 +102,10 @@ export class PubSub {
   /** Subscribes or unsubscribes, and confirms that. With very many names it returns a read that does. */
   change(call: Call, kind: ChannelKind, isBegun: boolean): Read | undefined {
     const { session } = call;
-    const { proxyHook, atomic } = this.#node;
+    const { proxyHook, atomic, suspensions } = this.#node;
     // A client that has turned replies off gets its confirmations too, as pushes.
     const isMuted = session.replyMode === 'off' || session.replyMode === 'skip-this';
-    // Earlier messages of the same transaction go to the earlier subscriptions.
-    if (atomic.isRunning) atOnce(atomic.messages.send());
-    else if (!isMuted) session.writePushes();
+    if (!atomic.isRunning && !isMuted) session.writePushes();
     const own = session.subscriptions?.names[kind];
     const count = call.count > 1 ? call.count - 1 : (own?.size ?? 0);
     // `CLIENT REPLY` would mute confirmations that are sent in parts.
@@ -113,12 +114,22 @@ export class PubSub {
     const isLong = mayYield && (count > ITEMS_AT_ONCE || isLarge);
     const names = isLong || own === undefined ? new Set<string>() : own;
     const audience = this.#audienceIn(tenantOf(session));
-    const change = { session, audience, kind, isBegun, names, changed: [], bytes: 0 };
+    const change: SubscriptionChange = {
+      session,
+      audience,
+      kind,
+      isBegun,
+      names,
+      changed: [],
+      bytes: 0,
+    };
     if (isLong) {
       const request = new Arguments().load(call.keep());
       const slot = kind === 'shardChannel' && isBegun ? call.slot : undefined;
       return {
         isEffectiveLast: true,
+        isWaiting: () =>
+          change.isDelayed === true && suspensions.delaysChannels(session, 'changes'),
         keptBytes: request.ends[request.count - 1] - request.starts[0],
         write: (reply) => this.#change(change, request, slot, reply),
       };
@@ -149,6 +160,7 @@ export class PubSub {
         yield;
         if (this.#changes.get(session) !== change) break;
       }
+      while ((change.isDelayed = this.#node.suspensions.delaysChannels(session, 'changes'))) yield;
       const isHere =
         slot === undefined || this.#node.cluster?.routing.shows(slot, session) !== false;
       if (isHere && this.#changes.get(session) === change) this.#apply(change);

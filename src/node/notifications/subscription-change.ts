@@ -40,6 +40,8 @@ export interface SubscriptionChange {
   readonly changed: string[];
   /** The change of the subscriptions' memory. */
   bytes: number;
+  /** Whether it is prepared, but may not take effect yet. */
+  isDelayed?: boolean;
 }
 
 /** @param out gets the confirmations */
