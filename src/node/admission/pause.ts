@@ -2,6 +2,7 @@
  * `CLIENT PAUSE`: blocks all commands, or those that write or publish, for a while. Meanwhile
  * nothing expires or is evicted.
  */
+import type { Runtime } from '../../base/runtime/index.ts';
 import type { Engine } from '../../engine/index.ts';
 import type { Call } from '../exec/call.ts';
 import type { Command } from '../exec/command.ts';
@@ -9,6 +10,7 @@ import type { Command } from '../exec/command.ts';
 export interface PauseHost {
   readonly nowMs: number;
   readonly engine: Engine;
+  readonly runtime: Pick<Runtime, 'timers'>;
   readonly blocked: { resumeAll(reason: 'pause'): void };
 }
 
@@ -47,10 +49,10 @@ export class Pause {
     if (this.isOn && this.#node.nowMs >= this.#untilMs) this.end();
   }
 
-  /** Resumes all paused clients. */
+  /** Paused clients resume in a later turn. */
   end(): void {
     this.#untilMs = 0;
     this.#node.engine.sweep.isPaused = false;
-    this.#node.blocked.resumeAll('pause');
+    this.#node.runtime.timers.defer(() => this.#node.blocked.resumeAll('pause'));
   }
 }

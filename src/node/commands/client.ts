@@ -133,7 +133,7 @@ function pause(call: Call, node: NodeParts): void {
 
 function unpause(call: Call, node: NodeParts): void {
   call.ok();
-  node.runtime.timers.defer(() => node.pause.end());
+  node.pause.end();
 }
 
 function unblock(call: Call, node: NodeParts): void {
@@ -148,12 +148,9 @@ function unblock(call: Call, node: NodeParts): void {
   }
   const id = call.integer(2);
   if (Number.isNaN(id)) return;
-  const session = node.sessions.get(id);
-  const blocked = session?.blocked;
-  writeInteger(call.out, blocked?.block.onUnblock === undefined ? 0 : 1);
-  node.runtime.timers.defer(() => {
-    if (session?.blocked === blocked) blocked?.block.onUnblock?.(isError);
-  });
+  const onUnblock = node.sessions.get(id)?.blocked?.block.onUnblock;
+  writeInteger(call.out, onUnblock === undefined ? 0 : 1);
+  onUnblock?.(isError);
 }
 
 const connectionFlags: NodeCommand['flags'] = ['noscript', 'loading', 'stale'];

@@ -44,7 +44,8 @@ function usage(call: Call): void {
 
 function stats(call: Call, node: NodeParts): void {
   const report = call.engine.report();
-  const { items } = call.domain;
+  const { session, domain } = call;
+  const items = domain.items - node.suspensions.keysAddedTo(session, domain).items;
   const peak = Math.max(node.stats.memoryPeakBytes, report.usedBytes);
   const integers: Array<[string, number]> = [
     ['peak.allocated', peak],

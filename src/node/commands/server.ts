@@ -121,10 +121,14 @@ function awaitReplicas(call: Call, node: NodeParts, count: number, timeoutMs: nu
   else if (timeoutMs > 0) node.runtime.timers.after(timeoutMs, () => once(0));
   isHere = false;
   if (isAnswered) return;
-  const onUnblock = (isError: boolean): void => {
+  const unblock = (isError: boolean): void => {
     if (isError) onceWith((out) => writeError(out, UNBLOCKED));
     else if (durability === undefined) once(0);
     else durability.wait(ends, 0, timeoutMs, once);
+  };
+  const onUnblock = (isError: boolean): void => {
+    session.block({ reason: 'replicas' });
+    node.runtime.timers.defer(() => unblock(isError));
   };
   session.block({ reason: 'replicas', onUnblock });
 }

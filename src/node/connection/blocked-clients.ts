@@ -73,7 +73,7 @@ export interface Block {
   readonly timeoutMs?: number;
   /** Default: `Session.expire`. */
   readonly onTimeout?: () => void;
-  /** `CLIENT UNBLOCK`. Absent: it has no effect. */
+  /** `CLIENT UNBLOCK`. It runs within that command, and so answers later. Absent: it has no effect. */
   readonly onUnblock?: (isError: boolean) => void;
   readonly onEnd?: () => void;
 }

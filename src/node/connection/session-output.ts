@@ -358,7 +358,7 @@ export abstract class SessionOutput extends SessionTraffic {
 
   /** Begins a reply that is sent in parts. Pushes are queued until `endReply`. */
   beginReply(): void {
-    this.#betweenParts = this.#ownPushes ?? new OutputBuffer(PUSHES_BYTES);
+    this.#betweenParts ??= this.#ownPushes ?? new OutputBuffer(PUSHES_BYTES);
     this.#ownPushes = undefined;
   }
 

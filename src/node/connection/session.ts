@@ -306,6 +306,7 @@ export class Session extends SessionState implements ConnectionHandler {
     }
     this.#block.end();
     this.respond(write);
+    if (reason === 'reply') this.endReply();
     if (!this.closed && !this.#isWaiting()) this.#continue();
     this.#endIfDone();
   }

@@ -13,6 +13,8 @@ export interface Watch {
   readonly domain: Domain;
   readonly key: Uint8Array;
   readonly hash: number;
+  /** Undefined if the key was missing. `CLIENT PAUSE` delays the removal of an expired one. */
+  readonly expiresAtMs: number | undefined;
   /** In a cluster: the key's slot, and since when its primary had led it when the watch began. */
   readonly slot: number;
   readonly epoch: number;

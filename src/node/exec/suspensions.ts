@@ -47,7 +47,7 @@ import { Handovers } from './handovers.ts';
 import { expireLate } from './late-expiry.ts';
 import { LockedMemory } from './locked-memory.ts';
 import { SuspendedWork } from './suspended-work.ts';
-import type { Work } from './work.ts';
+import { COMPILED_AT_ONCE_BYTES, isLongRequest, type Work } from './work.ts';
 import type { WorkHost } from './work-host.ts';
 
 /** Each holds a Lua machine and its replies. Further scripts and transactions wait. */
@@ -304,18 +304,20 @@ export class Suspensions {
     const { session } = call;
     if (this.#node.waiting.isServing) return false;
     const mayDisturb = this.delaysChannels(session, channelUseOf(session, command));
-    const isHeldBack = command.usesKeyspace && this.followers.holdsBack(call, command);
-    const isLocked = command.usesKeyspace && this.locks(session);
-    const hasNoPlace = command.usesKeyspace && !isLocked && this.#hasNoPlace(session, command);
+    const needsLock = command.usesKeyspace || isLongWithoutKeys(call, command);
+    const isHeldBack = needsLock && this.followers.holdsBack(call, command);
+    const isLocked = needsLock && this.locks(session);
+    const hasNoPlace = needsLock && !isLocked && this.#hasNoPlace(session, command);
     const isOwnWait =
       mayDisturb ||
       isHeldBack ||
       isLocked ||
-      (command.usesKeyspace && this.handovers.holdsBack(call, command));
+      (needsLock && this.handovers.holdsBack(call, command));
     const mustWait =
       isOwnWait ||
+      hasNoPlace ||
       (command.usesKeyspace
-        ? hasNoPlace || this.memory.delays(call, command)
+        ? this.memory.delays(call, command)
         : this.#wouldDisturb(session, command));
     if (!mustWait) return false;
     // Otherwise the next request of a pipeline, or a busier namespace, would overtake it after every turn.
@@ -323,7 +325,8 @@ export class Suspensions {
     else if (hasNoPlace) this.#keepsPlace.set(session, () => this.#hasNoPlace(session, command));
     else this.#keepsPlace.delete(session);
     const isWhole = session.transaction === undefined || command.isExec;
-    const mayBeOvertaken = command.usesKeyspace && !isOwnWait && isWhole;
+    const isOfData = command.usesKeyspace && command.isOfScripting === command.isScript;
+    const mayBeOvertaken = isOfData && !isOwnWait && isWhole;
     session.block({ reason: 'namespace', request: call.keepForExecution(), mayBeOvertaken });
     return true;
   }
@@ -344,8 +347,8 @@ export class Suspensions {
   }
 
   /** Whether a request that may be suspended has to wait for other work. */
-  #hasNoPlace(session: Session, { isScript, isExec }: Command): boolean {
-    if (!isScript && !isExec) return false;
+  #hasNoPlace(session: Session, command: Command): boolean {
+    if (!takesPlace(command)) return false;
     // A stopping node suspends nothing, so it could not wait for memory that a lock keeps.
     if (this.#whenStopped !== undefined && this.#locks.size > 0) return true;
     if (this.#channelWaits.holdsBack(session)) return true;
@@ -376,8 +379,9 @@ export class Suspensions {
     return this.#locks.get(this.#node.databases.of(session))?.isExclusive === true;
   }
 
-  /** What suspended work has added to one of the client's databases so far. */
+  /** What suspended work has added to one of the client's databases so far. It sees its own changes. */
   keysAddedTo(session: Session, domain: Domain): KeyCounts {
+    if (!domain.isLocked) return NO_KEYS;
     return (
       this.#locks.get(this.#node.databases.of(session))?.work?.addedKeys.get(domain) ?? NO_KEYS
     );
@@ -488,9 +492,16 @@ export class Suspensions {
 const mustEnd = ({ work }: Lock, isKept?: (slot: number) => boolean): boolean =>
   work?.onlySlot === undefined || isKept?.(work.onlySlot) !== true;
 
-/** The number of scripts and transactions among them. */
+/** Such as `SCRIPT LOAD` or `CONFIG GET`. It could not be suspended beside another request of its namespace. */
+function isLongWithoutKeys(call: Call, { isOfScripting, spec }: Command): boolean {
+  if (!isOfScripting && spec.group !== 'server') return false;
+  return isLongRequest(call) || call.ends[call.count - 1] - call.starts[0] > COMPILED_AT_ONCE_BYTES;
+}
+
+const takesPlace = ({ isOfScripting, isExec }: Command): boolean => isOfScripting || isExec;
+
 const placesOf = (locks: Iterable<Lock>): number =>
-  [...locks].filter(({ work }) => work?.command.isScript === true || work?.command.isExec).length;
+  [...locks].filter(({ work }) => work !== undefined && takesPlace(work.command)).length;
 
 function setLocked(keyspace: Keyspace, isLocked: boolean): void {
   for (const domain of keyspace.values()) domain.isLocked = isLocked;

@@ -20,6 +20,8 @@ export const STEP_BYTES = 128 * 1024;
 /** More keys, elements or names than this take steps, and so do more bytes. */
 export const ITEMS_AT_ONCE = 4096;
 export const BYTES_AT_ONCE = 4 * 1024 * 1024;
+/** Shorter source code compiles within a few milliseconds. */
+export const COMPILED_AT_ONCE_BYTES = 32 * 1024;
 
 export function isLongRequest({ starts, ends, count }: Arguments): boolean {
   return count > ITEMS_AT_ONCE || ends[count - 1] - starts[0] > BYTES_AT_ONCE;

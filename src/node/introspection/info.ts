@@ -2,7 +2,6 @@
 import { averageTtlMs } from '../../engine/index.ts';
 import { hasRightTo } from '../admission/review.ts';
 import { mayRequireClusterEnabled } from '../client-compat/cluster-enabled.ts';
-import { NO_KEYS } from '../exec/added-keys.ts';
 import { Arguments, requestOf } from '../request/request.ts';
 import {
   followersOf,
@@ -407,8 +406,7 @@ function keyspace(node: NodeParts, session: Session): readonly Field[] {
   if (!hasRightTo(node.table, session, DBSIZE)) return [];
   return [...node.databases.of(session)]
     .map(([number, domain]) => {
-      // Only a suspended request sees its own changes.
-      const added = domain.isLocked ? node.suspensions.keysAddedTo(session, domain) : NO_KEYS;
+      const added = node.suspensions.keysAddedTo(session, domain);
       const items = domain.items - added.items;
       const shown = node.cluster?.itemsShownTo(session, domain) ?? domain.items;
       const keys = session.isToReplica ? shown : shown - added.items;

@@ -77,7 +77,9 @@ export class KeyObservers {
     end: number,
     reason: RemovalReason,
   ): void {
-    this.changed(domain, bytes, start, end, 0);
+    const { watches, tracking } = this.#node;
+    if (watches.isUsed) watches.changed(domain, bytes, start, end, true);
+    if (tracking.isUsed) tracking.invalidate(domain, bytes, start, end, undefined);
     if (this.#hasEvents) this.#events.removed(domain, bytes.slice(start, end), reason);
   }
 }

@@ -194,7 +194,7 @@ export class WaitingClients {
         else session.answer('key', giveUp);
       },
       onUnblock: (isError) =>
-        session.answer('key', isError ? (out) => writeError(out, UNBLOCKED) : giveUp),
+        this.#answerLater(waiting, isError ? (out) => writeError(out, UNBLOCKED) : giveUp),
       onEnd: () => this.#forget(waiting),
     });
   }
@@ -347,12 +347,13 @@ export class WaitingClients {
         this.#retry(waiting);
         continue;
       }
-      waiting.changes = 0;
       // It must not take from another of its keys, ahead of the clients that wait there.
-      if (from !== undefined && awaited === undefined) {
+      if (from !== undefined && waiting.changes <= JOINS_MAX) {
         if (type === undefined) type = this.#typeAt(waiting.domain, name);
+        if (type !== from.type && awaited !== undefined) this.#leaveQueue(waiting, name);
         if (type !== from.type) continue;
       }
+      waiting.changes = 0;
       type = undefined;
       const { atomic } = this.#node;
       const isServed = this.#serveOne(waiting);
@@ -421,14 +422,24 @@ export class WaitingClients {
 
   #leaveQueues(waiting: Waiting): void {
     announceStall(this.#node, waiting.names.length);
-    for (const name of waiting.names) {
-      const others = this.#byKey.get(name);
-      others?.delete(waiting);
-      if (others?.size === 0) this.#byKey.delete(name);
-    }
+    for (const name of waiting.names) this.#dequeue(waiting, name);
     if (waiting.awaited === undefined) return;
     waiting.names = [];
     waiting.changes = 0;
+  }
+
+  /** For a client with very many keys. It stays in the queues of its other changed keys. */
+  #leaveQueue(waiting: Waiting, name: string): void {
+    this.#dequeue(waiting, name);
+    waiting.names = waiting.names.filter((other) => other !== name);
+    waiting.changes = waiting.names.length;
+    if (waiting.changes === 0) waiting.awaited?.marks.fill(0);
+  }
+
+  #dequeue(waiting: Waiting, name: string): void {
+    const others = this.#byKey.get(name);
+    others?.delete(waiting);
+    if (others?.size === 0) this.#byKey.delete(name);
   }
 
   /** Borrows the node's call. Returns false if there was nothing for the client. */
@@ -449,7 +460,7 @@ export class WaitingClients {
 
   #attempt(call: Call, waiting: Waiting): boolean {
     const { session, request, command } = waiting;
-    const { admission, turn, atomic, executor } = this.#node;
+    const { admission, atomic, executor } = this.#node;
     const reply = OutputBuffer.borrowing(64);
     call.session = session;
     call.domain = waiting.domain;
@@ -477,12 +488,19 @@ export class WaitingClients {
       return true;
     }
     this.#stepBytes += reply.length;
-    session.block({ reason: 'reply', request });
-    turn.afterReplies(() => {
-      session.answer('reply', (out) => out.append(reply.bytes, 0, reply.length));
+    this.#answerLater(waiting, (out) => {
+      out.append(reply.bytes, 0, reply.length);
       if (reply.length > STEP_BYTES) reply.giveBack();
     });
     return true;
+  }
+
+  /** Ends the wait now, and replies at the end of the turn. */
+  #answerLater({ session, request }: Waiting, write: (out: OutputBuffer) => void): void {
+    session.block({ reason: 'reply', request });
+    // Invalidations of what it has read must follow the reply.
+    if (session.isTracking) session.beginReply();
+    this.#node.turn.afterReplies(() => session.answer('reply', write));
   }
 }
 

@@ -51,14 +51,15 @@ export class Watches {
     }
     const name = `${domain.id}:${latin1(bytes, start, end)}`;
     if (watched.watches.has(name)) return;
-    // Removes an already expired key now, so that this does not count as a change later.
-    this.#node.engine.find(domain, bytes, start, end - start);
+    const { engine } = this.#node;
+    const ref = engine.find(domain, bytes, start, end - start);
     const hash = this.#hashOf(bytes, start, end);
     const watch: Watch = {
       session,
       domain,
       key: bytes.slice(start, end),
       hash,
+      expiresAtMs: ref === 0 ? undefined : expiresAtMs(engine.arena, ref),
       slot,
       epoch: this.epochOf(slot),
     };
@@ -99,10 +100,15 @@ export class Watches {
     if (isNew) watched.bytes += FURTHER_WATCH_BYTES + end - start;
   }
 
-  /** Marks the watchers of the key in `bytes[start, end)`, which was changed or deleted. */
-  changed(domain: Domain, bytes: Uint8Array, start: number, end: number): void {
+  /**
+   * Marks the watchers of the key in `bytes[start, end)`, which was changed or deleted.
+   *
+   * @param isRemoval whether it has expired or was evicted
+   */
+  changed(domain: Domain, bytes: Uint8Array, start: number, end: number, isRemoval = false): void {
     const hash = this.#hashOf(bytes, start, end);
     for (const watch of this.#byHash.get(hash) ?? []) {
+      if (isRemoval && watch.expiresAtMs === undefined) continue;
       const { watched } = watch.session;
       if (watched !== undefined) watched.hasChanged ||= isOf(watch, domain, bytes, start, end);
     }
@@ -136,9 +142,15 @@ export class Watches {
   haveChanged({ watched }: Watcher): boolean {
     if (watched === undefined) return false;
     const { engine } = this.#node;
-    for (const { domain, key, slot, epoch } of watched.watches.values()) {
+    for (const {
+      domain,
+      key,
+      slot,
+      epoch,
+      expiresAtMs: untilMs = Infinity,
+    } of watched.watches.values()) {
       engine.find(domain, key, 0, key.length);
-      if (this.epochOf(slot) !== epoch) return true;
+      if (this.epochOf(slot) !== epoch || untilMs <= engine.nowMs) return true;
     }
     const { further } = watched;
     if (further === undefined) return watched.hasChanged;

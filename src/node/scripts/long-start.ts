@@ -6,9 +6,6 @@ import type { HostSteps, Sandbox } from '../../base/lua/index.ts';
 import type { RequestArguments } from '../request/request.ts';
 import { STEP_BYTES } from '../exec/work.ts';
 
-/** Shorter source compiles within a few milliseconds. */
-export const COMPILED_AT_ONCE_BYTES = 32 * 1024;
-
 export interface Start {
   /** Pushes the function and returns what `next` returns, or returns 0. See `CallStack.callThen`. */
   readonly load: (next: () => number) => number;

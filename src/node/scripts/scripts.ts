@@ -14,7 +14,7 @@ import { describeRequest } from '../exec/slow-request.ts';
 import type { Session } from '../connection/session.ts';
 import type { FoundFunction } from './function-libraries.ts';
 import type { LoadedLibrary } from './library-loader.ts';
-import { COMPILED_AT_ONCE_BYTES, type Start } from './long-start.ts';
+import type { Start } from './long-start.ts';
 import { writeFailure } from './lua-to-reply.ts';
 import { functionsKey, Machines, type Machine } from './machines.ts';
 import {
@@ -26,18 +26,20 @@ import {
   type ScriptCall,
   type ScriptsHost,
 } from './node-host.ts';
-import {
-  LOADED_BYTES_MAX,
-  readSource,
-  type Script,
-  type ScriptCache,
-  type Source,
-} from './script-cache.ts';
+import { LOADED_BYTES_MAX, readSource, type Script, type Source } from './script-cache.ts';
 import { ScriptCaches } from './script-caches.ts';
 import { headingOfFlags } from './shebang.ts';
-import { andThen, atOnce, isLongRequest, type Rest, type Work } from '../exec/work.ts';
+import {
+  andThen,
+  atOnce,
+  COMPILED_AT_ONCE_BYTES,
+  isLongRequest,
+  type Rest,
+  type Work,
+} from '../exec/work.ts';
 
 const SOURCE = '@user_script';
+const TOO_MANY_LOADED = `ERR loaded scripts exceed ${LOADED_BYTES_MAX} bytes: remove them with SCRIPT FLUSH`;
 /** For code that is only loaded. */
 const NOT_CALLED = { mayWrite: false, keysStart: 0, keysEnd: 0, slot: undefined } as const;
 const LIBRARY = { ...NOT_CALLED, script: { name: 'library', heading: headingOfFlags([]) } };
@@ -129,10 +131,6 @@ export class Scripts {
     return this.#caches.add(tenantOf(session), source);
   }
 
-  #cacheOf(session: Session): ScriptCache {
-    return this.#caches.of(tenantOf(session));
-  }
-
   #forgetFunction(tenant: number, script: Script): void {
     const machine = this.#machines.idle(tenant);
     const kept = machine?.functions.get(script);
@@ -147,18 +145,16 @@ export class Scripts {
   }
 
   #load(call: Call, script: Script): Rest {
-    const cache = this.#cacheOf(call.session);
-    if (!cache.canKeep(script)) {
-      call.fail(
-        `ERR loaded scripts exceed ${LOADED_BYTES_MAX} bytes: remove them with SCRIPT FLUSH`,
-      );
-      return;
-    }
+    const tenant = tenantOf(call.session);
+    if (!this.#caches.of(tenant).canKeep(script)) return call.fail(TOO_MANY_LOADED);
     const keep = (): void => {
-      cache.keep(script);
+      // Another namespace may have evicted it, or loaded others, while it was compiled.
+      const cached = this.#cached(call.session, script);
+      const cache = this.#caches.of(tenant);
+      if (!cache.canKeep(cached)) return call.fail(TOO_MANY_LOADED);
+      cache.keep(cached);
       writeBulkText(call.out, script.sha);
     };
-    const tenant = tenantOf(call.session);
     const compileLong = (machine: Machine): Rest =>
       this.#loadAndStart(call, machine, { ...NOT_CALLED, script }, keep);
     if (isLong(script)) return this.#use(call, tenant, compileLong, undefined);
