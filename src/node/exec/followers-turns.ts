@@ -33,7 +33,8 @@ export class FollowersTurns {
 
   /** Call when a request has given followers more than a step to apply. */
   wroteMuch(session: Session, slot: number | undefined): void {
-    this.give(this.#node.databases.of(session), slot, Infinity);
+    // A turn lets short requests through, which would prolong it without end.
+    if (this.of(session) === undefined) this.give(this.#node.databases.of(session), slot, Infinity);
   }
 
   /**

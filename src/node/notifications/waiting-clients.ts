@@ -28,6 +28,7 @@ import { restoreRequest, saveRequest } from '../exec/saved-request.ts';
 import { WrongTypeError } from '../exec/wrong-type.ts';
 import type { Session } from '../connection/session.ts';
 import type { Turn } from '../connection/turn.ts';
+import { SHARD_ROLE, type Routing } from '../routing/routing.ts';
 import { AwaitedKeys, type Marks } from './awaited-keys.ts';
 import { countBlockingKeys } from './blocking-keys.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
@@ -101,7 +102,9 @@ export interface WaitingClientsHost extends LongStallHost {
   readonly suspensions: Pick<Suspensions, 'isUsed' | 'locks' | 'allows' | 'hold'>;
   /** Undefined: the node is standalone. */
   readonly cluster:
-    | (LongStallHost['cluster'] & { readonly routing: { isPrimaryOf(slot: number): boolean } })
+    | (LongStallHost['cluster'] & {
+        readonly routing: Pick<Routing, 'isPrimaryOf' | 'shardRoleOf'>;
+      })
     | undefined;
 }
 
@@ -343,7 +346,8 @@ export class WaitingClients {
     let type: Collection['type'] | null | undefined;
     for (const waiting of this.#queueOf(name)) {
       const { from, awaited } = waiting;
-      if (from === undefined && waiting.changes > ITEMS_AT_ONCE) {
+      const role = this.#node.cluster?.routing.shardRoleOf(waiting.slot) ?? SHARD_ROLE.primary;
+      if (role !== SHARD_ROLE.primary || (from === undefined && waiting.changes > ITEMS_AT_ONCE)) {
         this.#retry(waiting);
         continue;
       }
@@ -372,7 +376,10 @@ export class WaitingClients {
     return ref !== 0 && engine.arena.isCollection(ref) ? engine.collections.typeOf(ref) : null;
   }
 
-  /** A stream reader takes from all its changed keys, so very many need the steps of a new request. */
+  /**
+   * Runs the request again, which routes it: its shard may have been handed over during a lock. A stream
+   * reader takes from all its changed keys, so very many need the steps of a new request too.
+   */
   #retry({ session, request }: Waiting): void {
     session.block({ reason: 'reply', request });
     this.#node.turn.afterReplies(() => session.resume('reply'));

@@ -10,6 +10,7 @@ import {
   takeAtLeast,
   withView,
 } from '../../base/runtime/index.ts';
+import { asEpoch } from '../../model/index.ts';
 import { BacklogPool } from './backlog.ts';
 import { EffectApplier } from './effect-applier.ts';
 import { appendEdit, bytesOfDel, bytesOfSet, writeDel, writeSet } from './effects.ts';
@@ -257,4 +258,33 @@ test('a resync ignores stale bytes in its pooled buffer', () => {
   expect(contents()).toEqual(new Map([[1, contentOf('own', 0)]]));
   // On a node, looking up a database creates it.
   expect([...lookedUp]).toEqual([NAMESPACE]);
+});
+
+test.each([
+  ['the same run', true],
+  ['a later run', false],
+])('a resync without memory reports whether a rename in %s has cut off a value', (_, isSame) => {
+  const { applier, held, spaces } = setUp();
+  held.resetForSync({ epoch: asEpoch(1), offset: 100 });
+  spaces.engine.tables.bytesOfOthers += spaces.engine.memoryBytes * 0.9;
+  const resync = new Resync(held, {
+    spaces,
+    runtime: {
+      clock: { monotonicUs: () => 0, wallUs: () => NOW_MS * 1000 },
+      timers: { after: () => ({ cancel() {} }), defer() {} },
+      log: { write() {} },
+    },
+    isBuffered: true,
+    isRead: () => false,
+    apply: (effects, start, end) => applier.apply(held, effects, start, end, true),
+    prune: (done) => done(),
+    onEnd() {},
+  });
+  const add = (effects: Buffer) => resync.add(effects, 0, effects.length);
+  held.halfApplied = new Set();
+  add(encode([{ namespace: NAMESPACE, key: 1, value: undefined, endsInMs: undefined }]));
+  expect(held.reached.offset).toBe(100);
+  if (!isSame) held.halfApplied = new Set();
+  add(encodeMove(EDIT.take));
+  expect(held.reached.offset).toBe(isSame ? 0 : 100);
 });

@@ -60,6 +60,8 @@ export class HeldShard {
    * undefined for one that is not known yet. See `long-frame.ts`.
    */
   halfApplied: ReadonlySet<Domain | undefined> | undefined;
+  /** The same while the frame waits for suspended reads. No further one may begin, or they could overlap without end. */
+  comingTo: ReadonlySet<Domain | undefined> | undefined;
   #isReplacing = false;
   readonly id: ShardId;
   readonly slotFirst: number;
@@ -249,7 +251,7 @@ export class HeldShard {
 
   /** Whether a part of a frame or a full sync may show in one of these databases; without them, in any. */
   isHalfApplied(databases?: ReadonlyMap<number, Domain>): boolean {
-    const { halfApplied } = this;
+    const halfApplied = this.halfApplied ?? this.comingTo;
     if (this.#isReplacing || halfApplied === undefined) return this.#isReplacing;
     if (databases === undefined || halfApplied.has(undefined)) return true;
     return [...databases.values()].some((domain) => halfApplied.has(domain));

@@ -76,7 +76,12 @@ function* passReaders(
     for (const domain of read) domains.delete(domain);
     return others;
   }
-  while (readers.isRead(held.id, domains)) yield 'waiting';
+  held.comingTo = domains;
+  try {
+    while (readers.isRead(held.id, domains)) yield 'waiting';
+  } finally {
+    held.comingTo = undefined;
+  }
   return run;
 }
 

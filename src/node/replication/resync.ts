@@ -9,7 +9,8 @@
  * - Otherwise they are committed whenever no collection is unfinished. Each key is then either old
  *   or new.
  * - If a single collection does not fit, its old version is dropped, and the node reports offset 0:
- *   any other replica is preferred, and the receipt of a failover shows the loss.
+ *   any other replica is preferred, and the receipt of a failover shows the loss. So it does if a key
+ *   is missing because only a part of a long request is committed: see `shard-block.ts`.
  *
  * The buffer counts against the engine's memory limit.
  */
@@ -53,6 +54,10 @@ export class Resync {
   #applied = 0;
   #committed = 0;
   #finished = 0;
+  /** The run, as `HeldShard.halfApplied`, in whose steps `#finished` was set. */
+  #finishedIn: object | undefined;
+  /** Whether the rest of that run waits for a renamed collection. It may have the value of a deleted key. */
+  #isTorn = false;
   #chargedBytes = 0;
   #state: 'receiving' | 'complete' | 'pruning' | 'ended' = 'receiving';
   #isAbandoned = false;
@@ -72,8 +77,16 @@ export class Resync {
   add(effects: Uint8Array, start: number, end: number): boolean {
     if (this.#isAbandoned) return false;
     this.#buffer.appendFrom(effects, start, end);
+    const { renames } = this.#unfinished;
+    const run = this.#held.halfApplied;
     this.#unfinished.scan(effects, start, end);
-    if (this.#unfinished.isEmpty) this.#finished = this.#buffer.end;
+    if (this.#unfinished.isEmpty) {
+      this.#finished = this.#buffer.end;
+      this.#finishedIn = run;
+      this.#isTorn = false;
+    } else if (run !== undefined && run === this.#finishedIn) {
+      this.#isTorn ||= this.#unfinished.renames > renames;
+    }
     if (this.#state === 'receiving' && this.#host.isBuffered) this.#commitForMemory();
     else this.#committed = this.#buffer.end;
     // At least as much as has arrived: the buffer drains however fast the primary writes.
@@ -125,7 +138,7 @@ export class Resync {
       this.#committed > this.#finished ||
       (!this.#unfinished.isEmpty &&
         usedBytes - evictableBytesOf(spaces.all()) > engine.memoryBytes);
-    if (isGivenUp) this.#held.forgo();
+    if (isGivenUp || this.#isTorn) this.#held.forgo();
     this.#committed = isGivenUp ? this.#buffer.end : this.#finished;
   }
 

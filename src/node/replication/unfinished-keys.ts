@@ -16,6 +16,9 @@ export class UnfinishedKeys {
     return this.#keys.size === 0;
   }
 
+  /** How many collections were renamed or copied so far. */
+  renames = 0;
+
   /** Takes the next effects, which are valid. */
   scan(effects: Uint8Array, start: number, end: number): void {
     const effect = this.#effect;
@@ -36,7 +39,10 @@ export class UnfinishedKeys {
     while (edits.next()) {
       if (edits.kind === EDIT.begin) isUnfinished = (edits.flags & IS_PARTIAL) !== 0;
       else if (edits.kind === EDIT.whole) isUnfinished = false;
-      else if (isOfOther(edits.kind)) isUnfinished = true;
+      else if (isOfOther(edits.kind)) {
+        isUnfinished = true;
+        this.renames++;
+      }
     }
     return isUnfinished;
   }
