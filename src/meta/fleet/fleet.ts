@@ -40,6 +40,7 @@ import type { ClusterState } from './cluster-state.ts';
 import { Fences, type Fenced, type FencesHost } from './fences.ts';
 import type { Leases } from './leases.ts';
 import { LinkTimes } from './link-times.ts';
+import type { CompletedHeartbeat } from './reported-tenants.ts';
 import { unreachedNodes } from './unreached.ts';
 
 export type Life = 'live' | 'found-dead' | 'expiring' | 'dead';
@@ -50,7 +51,7 @@ export interface Member {
   /** Its process has announced its exit. */
   readonly hasLeft: boolean;
   /** The registered process's last heartbeat; undefined if this leader has received none. */
-  readonly heartbeat: HeartbeatCall | undefined;
+  readonly heartbeat: CompletedHeartbeat | undefined;
   /** Age of that heartbeat. */
   readonly heardAgoMs: number | undefined;
   /** Time since its last heartbeat or, without one, roughly since the previous leader was lost. */

@@ -24,4 +24,4 @@ export { longestLease } from './longest-lease.ts';
 export { LatestReports } from './latest-reports.ts';
 export { Leases, TICK_MS } from './leases.ts';
 export { configOf } from './node-config.ts';
-export { ReportedTenants } from './reported-tenants.ts';
+export { ReportedTenants, type CompletedHeartbeat } from './reported-tenants.ts';

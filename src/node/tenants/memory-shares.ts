@@ -46,7 +46,9 @@ export function followingData(shares: MemoryShares): MemoryShares {
       const { takenBytes, copyBytes, ownBytes } = owner.account;
       const gainedBytes = takenBytes - share.takenBytes;
       const freedBytes = Math.max(0, share.copyBytes - copyBytes - gainedBytes);
-      const addedBytes = Math.ceil((gainedBytes + freedBytes) / (1 - LAST_PART));
+      const movedBytes = gainedBytes + freedBytes;
+      // A node that hands over data keeps its room, which may be less than that part.
+      const addedBytes = movedBytes < 0 ? movedBytes : Math.ceil(movedBytes / (1 - LAST_PART));
       const bytes = memoryLimitOf(owner, shares) + addedBytes;
       // A warm restart has loaded its data instead.
       return [owner, shareOf(owner, Math.max(bytes, ownBytes))];

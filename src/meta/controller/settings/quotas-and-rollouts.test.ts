@@ -12,7 +12,7 @@ import {
   type QuotaShare,
   type Rollout,
 } from '../../../model/index.ts';
-import { configOf } from '../../fleet/index.ts';
+import { configOf, ReportedTenants } from '../../fleet/index.ts';
 import {
   watchOf,
   putNode,
@@ -92,6 +92,35 @@ describe('the quotas of a tenant', () => {
     });
     return made;
   }
+
+  it('reclaim no memory by a usage that predates the map, and give its node no share', () => {
+    const made = new Scene();
+    const MIB = 1024 ** 2;
+    const settings = tenantSettingsSchema.parse({ maxMemoryBytes: 10 * MIB });
+    made.put(METADATA_KEYS.tenant('shop'), {
+      ...settings,
+      name: 'shop',
+      number: 1,
+      createdAtMs: 0,
+    });
+    const [loop, reported] = [new QuotaLoop(LEASE_TIMES), new ReportedTenants()];
+    const report = (name: string, epoch: number, sizes: readonly number[]): void => {
+      const tenants = sizes.map((size) => tenantUsage({ bytes: size * MIB, keys: 1 }));
+      const heartbeat = heartbeatFrom(nodeIdOfName(name), { mapEpoch: asEpoch(epoch), tenants });
+      made.change(name, reported.complete(heartbeat, 1000));
+    };
+    const sharesOf = (): unknown[] => {
+      made.nowUs += 1_000_000;
+      const shares = made.step(loop);
+      return ['a', 'b'].map((name) => shares.get(nodeIdOfName(name))?.[0].memoryBytes);
+    };
+    report('a', 1, [6]);
+    report('a', 2, []);
+    report('b', 2, [6]);
+    expect(sharesOf()).toEqual([undefined, 6 * MIB]);
+    report('a', 2, [6]);
+    expect(sharesOf()).toEqual([expect.toSatisfy((bytes) => bytes < 6 * MIB), expect.anything()]);
+  });
 
   it('follow demand within a few seconds, with all kinds in one push', () => {
     const made = scene();

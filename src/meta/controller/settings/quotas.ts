@@ -32,7 +32,7 @@ import {
   type Usages,
 } from './quota-demands.ts';
 import type { ControllerLoop, LoopStep, LoopTime, NodePush } from '../../change/index.ts';
-import type { Fleet } from '../../fleet/index.ts';
+import type { CompletedHeartbeat, Fleet } from '../../fleet/index.ts';
 import { CONTROLLER_RULES, type ControllerRules } from '../../rules.ts';
 
 const EVERY_US = 1_000_000;
@@ -54,7 +54,7 @@ interface Divided {
 
 interface LivingNode extends NodeHoldings {
   readonly node: NodeId;
-  readonly heartbeat: HeartbeatCall;
+  readonly heartbeat: CompletedHeartbeat;
 }
 
 type NamespaceShares = NonNullable<QuotaShare['namespaces']>;
@@ -155,7 +155,7 @@ export class QuotaLoop implements ControllerLoop {
       const { maxMemoryBytes } = tenant;
       if (maxMemoryBytes !== undefined) {
         const heldOf = (node: NodeId) => usages.get(node)?.bytes;
-        for (const [node, share] of divideMemoryOf(maxMemoryBytes, nodes, heldOf)) {
+        for (const [node, share] of divideMemoryOf(name, maxMemoryBytes, nodes, heldOf)) {
           const memoryBytes = tried(node, share, (one) => one.maxMemoryBytes);
           addShare(shares, node, { tenant: name, memoryBytes });
         }
@@ -238,7 +238,9 @@ function usagesOf(heartbeats: readonly HeartbeatCall[]): ReadonlyMap<string, Usa
   return usages;
 }
 
+/** A node gets no share while the tenant's usage there predates its map: it may have gained or lost shards. */
 function divideMemoryOf(
+  tenant: string,
   limitBytes: number,
   nodes: readonly LivingNode[],
   heldOf: (node: NodeId) => number | undefined,
@@ -247,8 +249,11 @@ function divideMemoryOf(
     const heldBytes = heldOf(node) ?? 0;
     return { node, shards, heldBytes, comingBytes: Math.min(comingBytes, limitBytes) };
   });
-  const isSettled = nodes.every((node) => node.isSettled);
-  return divideMemory(limitBytes, holdings, isSettled);
+  const outdated = nodes.filter(({ heartbeat }) => heartbeat.outdatedTenants?.has(tenant));
+  const isSettled = outdated.length === 0 && nodes.every((node) => node.isSettled);
+  const shares = new Map(divideMemory(limitBytes, holdings, isSettled));
+  for (const { node } of outdated) shares.delete(node);
+  return shares;
 }
 
 /**
@@ -272,7 +277,7 @@ function divideNamespaces(
     const limitBytes = namespaces.get(`${tenant}/${name}`)?.maxMemoryBytes;
     if (limitBytes === undefined) continue;
     const heldOf = (node: NodeId) => held.get(node)?.get(name);
-    for (const [node, bytes] of divideMemoryOf(limitBytes, nodes, heldOf)) {
+    for (const [node, bytes] of divideMemoryOf(tenant, limitBytes, nodes, heldOf)) {
       if (held.has(node)) shares.set(node, [...(shares.get(node) ?? []), { name, bytes }]);
     }
   }

@@ -117,3 +117,19 @@ test.each(sampled(CASES, 5))(
     expect(world.evicted('shop')).toBe(0);
   },
 );
+
+test("a node that hands over a shard keeps a nearly full tenant's room", () => {
+  const world = new World(6);
+  world.write('shop', 90, 8);
+  world.run(2000);
+  const giver = world.nodes.get(world.nodeOf('key'))?.cluster?.tenants.named('shop')?.account;
+  const roomOf = (): number => (giver?.bytesMax ?? 0) - (giver?.ownBytes ?? 0);
+  const [bytesBefore = 0, roomBefore] = [giver?.ownBytes, roomOf()];
+  expect(roomBefore).toBeGreaterThan(VALUE.length);
+  world.atLeader((it) =>
+    it.call('shard.failover', { shard: world.shardOf('key').id }, 5000, () => {}),
+  );
+  world.until(() => (giver?.ownBytes ?? 0) < bytesBefore);
+  world.run(100);
+  expect(roomOf()).toBe(roomBefore);
+});
