@@ -62,7 +62,7 @@ test('overlapping scripts on a replica delay a change of both namespaces only un
     const reader = new SimClient(cluster, `reader${at}`, { host: replica, port: REPLICA_PORT });
     world.ask(reader, ['AUTH', tenant, 'any']);
     const script = `${spin(310 + 160 * at)} return redis.call('DBSIZE') >= 0`;
-    reader.send(...Array(12).fill(['EVAL_RO', script, '0']));
+    reader.send(...Array.from({ length: 12 }, () => ['EVAL_RO', script, '0']));
     return reader;
   });
   cluster.run(200);
