@@ -100,7 +100,8 @@ export class ClusterProxy implements ProxyHook {
         return node.settings.inputBytesMax;
       },
     };
-    this.#spaces = new KeySpaces({ node, inFlight, onWritten, onHeld });
+    const isWatching = (session: Session): boolean => this.#ownLinks.of(session) !== undefined;
+    this.#spaces = new KeySpaces({ node, inFlight, onWritten, onHeld, isWatching });
     this.#fanOuts = new FanOuts(node, this.#spaces);
     this.#ownLinks = new OwnLinks({
       ...{ runtime: node.runtime, inFlight, onWritten, counts: this.#spaces.counts },
@@ -296,7 +297,9 @@ export class ClusterProxy implements ProxyHook {
       !session.getsInvalidations &&
       !takesStale(session) &&
       session.replyMode === 'on';
-    if (mayUseCache && near?.concerns(slot) === true) this.#readHot(call, command, slot, near);
+    const isHot = mayUseCache && near?.concerns(slot) === true;
+    // A stale value could predate the watch, which would then miss its change.
+    if (isHot && this.#ownLinks.of(session) === undefined) this.#readHot(call, command, slot, near);
     else this.#send(call, command, slot);
   }
 
@@ -447,7 +450,10 @@ export class ClusterProxy implements ProxyHook {
       return;
     }
     const scripts = this.#scripts.neededFor(call.session, call, command);
-    this.#send(call, command, common === NO_KEYS ? slotWithoutKeys(call) : common, scripts);
+    const slot = common === NO_KEYS ? slotWithoutKeys(call) : common;
+    if (command.isWrite && this.#nears.isUsed)
+      this.#nears.wroteInAnyDatabase(slot, call.nowMs, call.session);
+    this.#send(call, command, slot, scripts);
   }
 
   #onWritten(link: UpstreamLink): void {

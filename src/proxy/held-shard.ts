@@ -77,7 +77,7 @@ export class HeldShard {
 
   /**
    * @param sinceBusyUs how long ago the shard's primary last gave a busy notice. Earlier requests, which
-   *   these must follow, may wait for its work.
+   *   these must follow, may wait for its work, or for that of the node of `from`.
    */
   constructor(counts: HoldCounts, sinceBusyUs: () => number) {
     this.#sinceBusyUs = sinceBusyUs;
@@ -99,7 +99,7 @@ export class HeldShard {
    */
   expire(nowUs: number, longHoldMs: number, onLate: (request: Request) => void): void {
     const holdUs = this.#counts.holdMs() * 1000;
-    if (this.#sinceBusyUs() <= holdUs) return;
+    if (Math.min(this.#sinceBusyUs(), this.from?.sinceBusyUs(true) ?? Infinity) <= holdUs) return;
     const isLate = ({ sinceUs }: Request): boolean => nowUs - sinceUs > holdUs;
     const mayStay = ({ sinceUs, receiver }: Request): boolean =>
       nowUs - sinceUs <= longHoldMs * 1000 && clientsOf(receiver).some(isConnected);
@@ -141,24 +141,28 @@ export class HeldShard {
 
   /** Takes out the requests of the clients that have no write here. */
   takeReads(): readonly Request[] {
-    const lists = [this.#sentBack, this.#others];
-    const writes = lists.flat().filter(({ effect }) => effect !== READS);
+    const writes = [...this.#sentBack, ...this.#others].filter(({ effect }) => effect !== READS);
     const writers = new Set(writes.flatMap(({ receiver }) => clientsOf(receiver)));
     const isFree = ({ effect, receiver }: Request): boolean =>
       effect === READS && !clientsOf(receiver).some((client) => writers.has(client));
-    const reads: Request[] = [];
-    for (const list of lists) {
+    return this.takeOut(isFree);
+  }
+
+  /** Takes out the matching requests that are still wanted. */
+  takeOut(matches: (request: Request) => boolean): readonly Request[] {
+    const taken: Request[] = [];
+    for (const list of [this.#sentBack, this.#others]) {
       for (const request of list.splice(0)) {
-        if (!isFree(request)) {
+        if (!matches(request)) {
           list.push(request);
           continue;
         }
         this.#leave(request);
         if (isAbandoned(request)) giveUp(request);
-        else reads.push(request);
+        else taken.push(request);
       }
     }
-    return reads;
+    return taken;
   }
 
   #leave({ bytes }: Request): void {

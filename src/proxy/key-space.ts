@@ -72,6 +72,8 @@ export class KeySpace implements LinkOwner {
       this.#host.onDeaf?.();
     },
     resend: (request) => this.#resend(request),
+    takeReturned: (link, matches) =>
+      [...this.#held.values()].flatMap((held) => (held.from === link ? held.takeOut(matches) : [])),
   });
   #tickedUs = 0;
   /** A new map restarts the backoff, because its nodes are about to serve. */
@@ -230,6 +232,7 @@ export class KeySpace implements LinkOwner {
   }
 
   onSentBack(link: UpstreamLink, returned: Request): void {
+    if (this.#stalls.keeps(link, returned)) return;
     const nowUs = this.#host.runtime.clock.monotonicUs();
     const sentUs = Math.max(returned.sinceUs, this.#resentUs.get(returned.shard) ?? 0);
     // Time behind long work at the node does not count: a handover may have waited for the same work.
@@ -279,7 +282,7 @@ export class KeySpace implements LinkOwner {
     if (held === undefined) {
       const { counts, busyNodes, routing } = this.#host;
       held = new HeldShard(counts, () =>
-        busyNodes.sinceBusyUs(routing.map.shards.at(shard)?.primary),
+        busyNodes.sinceBusyUs(routing.map.shards.at(this.#shardOf(shard)?.id ?? shard)?.primary),
       );
       this.#held.set(shard, held);
       this.#routes[shard] = undefined;

@@ -36,6 +36,8 @@ export interface KeySpacesHost {
   onWritten(link: UpstreamLink): void;
   /** Requests are held: `tick` is to be called more often. */
   onHeld(): void;
+  /** Such a client's transaction may depend on what it reads, so that must not be stale. */
+  isWatching(session: Session): boolean;
 }
 
 /** The commands that enable pushes on a key space's connections, and their handlers. */
@@ -91,7 +93,8 @@ export class KeySpaces {
 
   /** The same for a command on a shared connection, which a replica may serve. */
   for(session: Session, command: Command): KeySpace {
-    return this.of(session, takesStale(session) && !command.isWrite);
+    const isToReplicas = takesStale(session) && !command.isWrite && !this.#host.isWatching(session);
+    return this.of(session, isToReplicas);
   }
 
   /**

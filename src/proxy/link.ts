@@ -98,7 +98,7 @@ export class UpstreamLink implements ConnectionHandler {
   #dialer: Dialer;
   readonly #sent: SentRequests;
   readonly #onPush: ((push: Uint8Array) => void) | undefined;
-  readonly #sinceBusyUs: Destination['sinceBusyUs'];
+  readonly sinceBusyUs: Destination['sinceBusyUs'];
   /** When the node last said that the connection waits for nothing. */
   #notWaitingAtUs = -Infinity;
   #skimmer = new ReplySkimmer({ reportsPushes: true });
@@ -129,7 +129,7 @@ export class UpstreamLink implements ConnectionHandler {
     this.#runtime = runtime;
     this.#owner = owner;
     this.#onPush = onPush;
-    this.#sinceBusyUs = sinceBusyUs;
+    this.sinceBusyUs = sinceBusyUs;
     this.#sent = new SentRequests(owner.inFlight, owner.isDedicated);
     this.#dialer = this.#newDialer();
   }
@@ -262,7 +262,7 @@ export class UpstreamLink implements ConnectionHandler {
   tick(nowUs: number): void {
     if (this.#connection === undefined || this.#sent.count === 0) return;
     const mayWait = this.#notWaitingAtUs <= this.#heardUs;
-    const silentUs = Math.min(nowUs - this.#heardUs, this.#sinceBusyUs(mayWait));
+    const silentUs = Math.min(nowUs - this.#heardUs, this.sinceBusyUs(mayWait));
     if (silentUs > SILENCE_US) this.lose('stopped responding');
   }
 
@@ -357,7 +357,7 @@ export class UpstreamLink implements ConnectionHandler {
         this.flush();
       },
       onFailed: (error) => this.lose(reasonOf(error)),
-      isLate: () => this.#sinceBusyUs(false) < CONNECT_TIMEOUT_MS * 1000,
+      isLate: () => this.sinceBusyUs(false) < CONNECT_TIMEOUT_MS * 1000,
     });
     if (!isBegun) this.lose(reasonOf(this.#dialer.lastError));
   }

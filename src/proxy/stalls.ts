@@ -48,6 +48,8 @@ export interface StallsHost {
   replace(bootId: string, successor: UpstreamLink): void;
   /** Sends a request again that was not executed. */
   resend(request: Request): void;
+  /** Takes out the requests that the link has returned, and that match. */
+  takeReturned(link: UpstreamLink, matches: (request: Request) => boolean): readonly Request[];
 }
 
 interface Progress {
@@ -58,16 +60,22 @@ interface Progress {
   askedAfterUs: number;
 }
 
+interface Detached {
+  readonly bootId: string;
+  /** The unread requests that must wait for its last reply. */
+  readonly later: Request[];
+  /** Their clients, by shard. */
+  readonly clients: Map<number, Set<ReplyReceiver>>;
+  /** Returned requests that some of those must follow. Sent sooner, they could be overtaken at a new primary. */
+  readonly earlier: Request[];
+}
+
 export class Stalls {
   readonly #host: StallsHost;
   readonly #progress = new WeakMap<UpstreamLink, Progress>();
   /** By the node's boot id. */
   readonly #spares = new Map<string, UpstreamLink>();
-  /** Detached connections, with the requests that must wait for their last reply. */
-  readonly #detached = new Map<
-    UpstreamLink,
-    { readonly bootId: string; readonly later: Request[] }
-  >();
+  readonly #detached = new Map<UpstreamLink, Detached>();
 
   constructor(host: StallsHost) {
     this.#host = host;
@@ -83,15 +91,26 @@ export class Stalls {
       if (this.#isDue(link, nowUs)) this.#ask(bootId, link, nowUs);
     }
     for (const link of [...this.#detached.keys()]) {
-      if ([...link.waiting()].every(isAbandoned)) link.lose('has no more clients');
+      // A client that has lost a later reply still gets the earlier ones.
+      const isOver = (request: Pick<Request, 'receiver' | 'effect'>): boolean =>
+        isAbandoned(request) && clientsOf(request.receiver).every(({ closed }) => closed);
+      if ([...link.waiting()].every(isOver)) link.lose('has no more clients');
     }
   }
 
   /** A connection has ended; returns the requests that waited for that. */
   ended(link: UpstreamLink): readonly Request[] {
-    const { later = [] } = this.#detached.get(link) ?? {};
+    const { earlier = [], later = [] } = this.#detached.get(link) ?? {};
     this.#detached.delete(link);
-    return later;
+    return [...earlier, ...later];
+  }
+
+  /** Whether it keeps a request that the link has returned, until `ended`. */
+  keeps(link: UpstreamLink, request: Request): boolean {
+    const detached = this.#detached.get(link);
+    const isKept = detached !== undefined && isFollowed(detached, request);
+    if (isKept) detached.earlier.push(request);
+    return isKept;
   }
 
   /** Closes the connections to all nodes but these. */
@@ -152,9 +171,9 @@ export class Stalls {
 
   #detach(bootId: string, link: UpstreamLink, spare: UpstreamLink, requestsRead: number): void {
     const unread = link.detach(requestsRead);
-    const later: Request[] = [];
+    const detached: Detached = { bootId, later: [], clients: new Map(), earlier: [] };
     this.#spares.delete(bootId);
-    this.#detached.set(link, { bootId, later });
+    this.#detached.set(link, detached);
     this.#host.replace(bootId, spare);
     const waiting = new Set([...link.waiting()].flatMap(({ receiver }) => clientsOf(receiver)));
     for (const request of unread) {
@@ -164,12 +183,22 @@ export class Stalls {
         continue;
       }
       // A coalesced read blocks all of its clients.
-      for (const client of clients) waiting.add(client);
-      later.push(request);
+      const ofShard = detached.clients.get(request.shard) ?? new Set();
+      detached.clients.set(request.shard, ofShard);
+      for (const client of clients) {
+        waiting.add(client);
+        ofShard.add(client);
+      }
+      detached.later.push(request);
     }
+    for (const request of this.#host.takeReturned(link, (it) => isFollowed(detached, it)))
+      detached.earlier.push(request);
     if (link.isIdle) link.lose('is done');
   }
 }
+
+const isFollowed = ({ clients }: Detached, { shard, receiver }: Request): boolean =>
+  clientsOf(receiver).some((client) => clients.get(shard)?.has(client));
 
 /** Whether several clients wait for it, or the node works for one that has disconnected. */
 function harmsOthers(link: UpstreamLink): boolean {

@@ -18,7 +18,7 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import type { Keyspace } from './followers-turns.ts';
 import { growthOf, ownGrowthOf, sizeAt } from './growth.ts';
-import { isOnExistingString, MARGIN_BYTES } from './memory-check.ts';
+import { isCheckedAtExec, isOnExistingString, MARGIN_BYTES } from './memory-check.ts';
 import { lacksRoom } from './reservations.ts';
 import type { SuspendedWork } from './suspended-work.ts';
 import { requestSlotOf, transactionOf } from './transaction.ts';
@@ -80,6 +80,7 @@ export class LockedMemory {
     const transaction = transactionOf(session);
     // A queued command needs no memory yet, but is refused if there is none.
     const isQueued = transaction !== undefined && !isExec;
+    if (isQueued && isCheckedAtExec(session)) return false;
     const bytes = isQueued ? 0 : isExec ? (transaction?.growthBytes ?? 0) : needOf(call, command);
     // A script waits only once it adds something: see `delaysPart`.
     const adds = isExec ? transaction?.deniesOom === true : command.deniesOom && !isScript;

@@ -40,6 +40,13 @@ export const MARGIN_BYTES = 96 * 1024;
 export const headroomOf = ({ domain, engine }: Call): number =>
   engine.allocator.capacity.headroomBytes(domain);
 
+/**
+ * Whether its commands are queued without a check. A proxy's connection cannot be detached in the middle
+ * of a transaction, so a wait for memory there would hold up all its clients.
+ */
+export const isCheckedAtExec = ({ transaction, origin }: Call['session']): boolean =>
+  transaction !== undefined && origin.kind === 'proxy';
+
 const SEARCHED_BYTES_MAX = 256 * 1024;
 /** Each `call` or `pcall`, with its command if that is a literal. */
 const CALLS = /call\b(?:\s*\(\s*["']([a-z-]+)["']\s*[,)])?/gi;
@@ -119,6 +126,7 @@ export class MemoryCheck {
   }
 
   #isExempt(call: Call, command: Command): boolean {
+    if (isCheckedAtExec(call.session)) return true;
     // A cluster keeps function libraries in its metadata.
     if (!command.hasKeys) return this.#node.cluster !== undefined;
     // It is queued here for a transaction that another node executes.
