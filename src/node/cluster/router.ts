@@ -80,8 +80,12 @@ export class Router {
     const { slot } = call.domain;
     if (command.isScript && slot >= 0) return this.#isSlotHere(call, command, slot);
     const named = servedSlotIn(call, command, this.#routing);
-    if (named !== undefined) return !this.#awaitsFrame(call, named);
-    if (call.session.isToReplica && mayReadAll(call, command) && this.#awaitsFrame(call, slot))
+    if (named !== undefined) return !this.#awaitsFrame(call, command, named);
+    if (
+      call.session.isToReplica &&
+      mayReadAll(call, command) &&
+      this.#awaitsFrame(call, command, slot)
+    )
       return false;
     if (command.proxy === 'wait') return this.#hasSamePrimaries(call, command);
     return !command.isOnAllKeys || this.#servesAllKeys(call, command);
@@ -201,10 +205,13 @@ export class Router {
   }
 
   /** Blocks the client while a replica has only a part of a change of its namespace. */
-  #awaitsFrame(call: Call, slot: number): boolean {
+  #awaitsFrame(call: Call, command: Command, slot: number): boolean {
     const { session } = call;
     const databases = session.namespace?.databases;
-    if (!this.#shardsOf(slot).some((held) => held.isHalfApplied(databases))) return false;
+    const mayDelayFrame = mayBeLong(call, command) && command.fullName !== 'scan';
+    const isAwaited = (held: HeldShard): boolean =>
+      held.isHalfApplied(databases) || (mayDelayFrame && held.awaitsReads(databases));
+    if (!this.#shardsOf(slot).some(isAwaited)) return false;
     const onTimeout = (): void => session.resume('shard');
     session.block({ reason: 'shard', request: call.keep(), timeoutMs: FRAME_POLL_MS, onTimeout });
     return true;
@@ -244,8 +251,10 @@ export class Router {
     const { readonlyMode, lagMsMax } = session.route;
     const { isWrite, isOfChannels } = command;
     const held = this.#host.replication.ofSlot(slot);
-    // Work on a frozen shard could not be suspended.
-    const mustWait = held?.isFrozen === true && (isWhole || mayBeLong(call, command));
+    // Work on a frozen shard could not be suspended, and would delay a frame that waits.
+    const takesNoWork =
+      held?.isFrozen === true || held?.awaitsReads(session.namespace?.databases) === true;
+    const mustWait = takesNoWork && (isWhole || mayBeLong(call, command));
     const takesStale =
       readonlyMode && !mustWait && held?.isConsistent(session.namespace?.databases) !== false;
     const access = { isWrite, takesStale, isToReplica, isOfChannels, isSecure };

@@ -265,8 +265,8 @@ export class Session extends SessionState implements ConnectionHandler {
 
   /** Reads no further requests until the block ends. Replaces any current block. */
   block(block: Block): void {
-    // A command that blocks after its steps has already used up `CLIENT REPLY SKIP`.
-    const wasMuted = this.blocked?.reason === 'steps' && this.isLateReplyMuted;
+    // A command that blocks again may have used up `CLIENT REPLY SKIP`.
+    const wasMuted = this.blocked !== undefined && this.isLateReplyMuted;
     this.#block.begin(block, this.isAlone);
     this.isLateReplyMuted = wasMuted || this.replyMode === 'off' || this.replyMode === 'skip-this';
     if (readsFarAhead(this, this.#node)) this.connection.resume();

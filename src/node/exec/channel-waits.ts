@@ -56,8 +56,8 @@ export class ChannelWaits {
   }
 
   /** Whether the client's script or transaction must wait for such a command. */
-  holdsBack(session: Session): boolean {
-    return this.#overdue.has(session.namespace?.tenant) && !this.#waiting.has(session);
+  holdsBack({ namespace }: Session): boolean {
+    return this.#overdue.has(namespace?.tenant);
   }
 
   /**

@@ -286,12 +286,16 @@ export class Suspensions {
     });
   }
 
-  /** Whether this use of its tenant's channels has to wait. Ask again until it does not. */
-  delaysChannels(session: Session, use: ChannelUse): boolean {
+  /**
+   * Whether this use of its tenant's channels has to wait. Ask again until it does not.
+   *
+   * @param goesAhead whether it otherwise takes effect now, so that its wait ends
+   */
+  delaysChannels(session: Session, use: ChannelUse, goesAhead = true): boolean {
     const mustWait =
       use !== undefined &&
       this.#channelWaits.mustWait(session, use === 'changes', this.#workOf(session));
-    if (!mustWait) this.#endChannelWait(session);
+    if (!mustWait && goesAhead) this.#endChannelWait(session);
     return mustWait;
   }
 
@@ -303,11 +307,12 @@ export class Suspensions {
   blocks(call: Call, command: Command): boolean {
     const { session } = call;
     if (this.#node.waiting.isServing) return false;
+    const hasWaited = this.#channelWaits.has(session);
     const mayDisturb = this.delaysChannels(session, channelUseOf(session, command));
     const needsLock = command.usesKeyspace || isLongWithoutKeys(call, command);
     const isHeldBack = needsLock && this.followers.holdsBack(call, command);
     const isLocked = needsLock && this.locks(session);
-    const hasNoPlace = needsLock && !isLocked && this.#hasNoPlace(session, command);
+    const hasNoPlace = needsLock && !isLocked && this.#hasNoPlace(session, command, hasWaited);
     const isOwnWait =
       mayDisturb ||
       isHeldBack ||
@@ -346,12 +351,22 @@ export class Suspensions {
     );
   }
 
-  /** Whether a request that may be suspended has to wait for other work. */
-  #hasNoPlace(session: Session, command: Command): boolean {
+  /**
+   * Whether a request that may be suspended has to wait for other work.
+   *
+   * @param hasWaited for channels. Those that hold back their tenant's scripts go ahead together.
+   */
+  #hasNoPlace(
+    session: Session,
+    command: Command,
+    hasWaited = this.#channelWaits.has(session),
+  ): boolean {
     if (!takesPlace(command)) return false;
+    // A proxy loads a script just before its call, so no other client could overtake that.
+    if (!command.usesKeyspace && session.origin.kind === 'proxy') return false;
     // A stopping node suspends nothing, so it could not wait for memory that a lock keeps.
     if (this.#whenStopped !== undefined && this.#locks.size > 0) return true;
-    if (this.#channelWaits.holdsBack(session)) return true;
+    if (!hasWaited && this.#channelWaits.holdsBack(session)) return true;
     const own = placesOf(this.#locksOf(session));
     return own >= SUSPENDED_PER_TENANT_MAX || placesOf(this.#locks.values()) >= SUSPENDED_MAX;
   }

@@ -50,7 +50,7 @@ export interface PubSubHost extends LongStallHost {
   };
   readonly suspensions: {
     allows(session: Session, slot: undefined): boolean;
-    delaysChannels(session: Session, use: 'changes'): boolean;
+    delaysChannels(session: Session, use: 'changes', goesAhead?: boolean): boolean;
   };
   /** Disconnects a client that may not keep its subscriptions. */
   rightsChanged(session: Session): void;
@@ -129,7 +129,7 @@ export class PubSub {
       return {
         isEffectiveLast: true,
         isWaiting: () =>
-          change.isDelayed === true && suspensions.delaysChannels(session, 'changes'),
+          change.isDelayed === true && suspensions.delaysChannels(session, 'changes', false),
         keptBytes: request.ends[request.count - 1] - request.starts[0],
         write: (reply) => this.#change(change, request, slot, reply),
       };

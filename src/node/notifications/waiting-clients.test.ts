@@ -53,6 +53,20 @@ test('a woken client gets its reply before the invalidation of that reply', () =
   expect(reader.replies.slice(-3)).toEqual(['other', 'invalidate,s', 'PONG']);
 });
 
+test.each([
+  ['WAIT', ['WAIT', '5', '0']],
+  ['BLPOP', ['BLPOP', 'queue', '0']],
+  ['BLPOP of many keys', ['BLPOP', ...MANY, '0']],
+])('CLIENT UNBLOCK sends no reply to a skipped %s', (_, request) => {
+  const world = new NodeWorld({ tickUs: 300 });
+  const client = world.connect('node');
+  client.ask(['CLIENT', 'ID'], ['CLIENT', 'REPLY', 'SKIP'], request, ['ECHO', 'next']);
+  world.run(500);
+  expect(world.mainClient.ask(['CLIENT', 'UNBLOCK', client.replies[0]])).toBe(':1\r\n');
+  world.run(100);
+  expect(client.replies.slice(1)).toEqual(['next']);
+});
+
 /** Sends the requests in one pipeline, or in a transaction. */
 const TOGETHER = [
   ['a pipeline', (...requests: string[][]) => requests],

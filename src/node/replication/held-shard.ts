@@ -60,7 +60,7 @@ export class HeldShard {
    * undefined for one that is not known yet. See `long-frame.ts`.
    */
   halfApplied: ReadonlySet<Domain | undefined> | undefined;
-  /** The same while the frame waits for suspended reads. No further one may begin, or they could overlap without end. */
+  /** The same while the frame waits for suspended reads. Further ones could overlap without end. */
   comingTo: ReadonlySet<Domain | undefined> | undefined;
   #isReplacing = false;
   readonly id: ShardId;
@@ -251,10 +251,12 @@ export class HeldShard {
 
   /** Whether a part of a frame or a full sync may show in one of these databases; without them, in any. */
   isHalfApplied(databases?: ReadonlyMap<number, Domain>): boolean {
-    const halfApplied = this.halfApplied ?? this.comingTo;
-    if (this.#isReplacing || halfApplied === undefined) return this.#isReplacing;
-    if (databases === undefined || halfApplied.has(undefined)) return true;
-    return [...databases.values()].some((domain) => halfApplied.has(domain));
+    return this.#isReplacing || isAmong(databases, this.halfApplied);
+  }
+
+  /** Whether a frame that changes one of these databases waits, so that no long read of them may begin. */
+  awaitsReads(databases?: ReadonlyMap<number, Domain>): boolean {
+    return isAmong(databases, this.comingTo);
   }
 
   /** Whether the records match no state of the primary, until a full sync or a clearing ends. */
@@ -448,4 +450,13 @@ export class HeldShard {
     }
     return from;
   }
+}
+
+function isAmong(
+  databases: ReadonlyMap<number, Domain> | undefined,
+  changed: HeldShard['halfApplied'],
+): boolean {
+  if (changed === undefined) return false;
+  if (databases === undefined || changed.has(undefined)) return true;
+  return [...databases.values()].some((domain) => changed.has(domain));
 }

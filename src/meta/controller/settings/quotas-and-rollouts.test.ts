@@ -96,7 +96,7 @@ describe('the quotas of a tenant', () => {
   it('reclaim no memory by a usage that predates the map, and give its node no share', () => {
     const made = new Scene();
     const MIB = 1024 ** 2;
-    const settings = tenantSettingsSchema.parse({ maxMemoryBytes: 10 * MIB });
+    const settings = tenantSettingsSchema.parse({ maxMemoryBytes: 10 * MIB, maxQps: 1000 });
     made.put(METADATA_KEYS.tenant('shop'), {
       ...settings,
       name: 'shop',
@@ -112,14 +112,14 @@ describe('the quotas of a tenant', () => {
     const sharesOf = (): unknown[] => {
       made.nowUs += 1_000_000;
       const shares = made.step(loop);
-      return ['a', 'b'].map((name) => shares.get(nodeIdOfName(name))?.[0].memoryBytes);
+      return ['a', 'b'].map((name) => shares.get(nodeIdOfName(name))?.map((it) => it.memoryBytes));
     };
     report('a', 1, [6]);
     report('a', 2, []);
     report('b', 2, [6]);
-    expect(sharesOf()).toEqual([undefined, 6 * MIB]);
+    expect(sharesOf()).toEqual([[], [6 * MIB]]);
     report('a', 2, [6]);
-    expect(sharesOf()).toEqual([expect.toSatisfy((bytes) => bytes < 6 * MIB), expect.anything()]);
+    expect(sharesOf()).toEqual([[expect.toSatisfy((bytes) => bytes < 6 * MIB)], expect.anything()]);
   });
 
   it('follow demand within a few seconds, with all kinds in one push', () => {

@@ -173,6 +173,7 @@ export class QuotaLoop implements ControllerLoop {
           addShare(shares, node, { tenant: name, [kind]: tried(node, share, KINDS[kind].limitOf) });
         }
       }
+      dropOutdated(shares, nodes, name);
     }
     return [...shares].map(([node, own]): NodePush => {
       return { node, topic: 'quotas', body: { ttlMs: TTL_MS, shares: own } };
@@ -238,7 +239,25 @@ function usagesOf(heartbeats: readonly HeartbeatCall[]): ReadonlyMap<string, Usa
   return usages;
 }
 
-/** A node gets no share while the tenant's usage there predates its map: it may have gained or lost shards. */
+const isOutdated = ({ heartbeat }: LivingNode, tenant: string): boolean =>
+  heartbeat.outdatedTenants?.has(tenant) === true;
+
+/**
+ * A node whose usage predates its map may have gained or lost shards, so it keeps the shares that it has.
+ * A share without memory would give it the whole quota.
+ */
+function dropOutdated(
+  shares: ReadonlyMap<NodeId, QuotaShare[]>,
+  nodes: readonly LivingNode[],
+  tenant: string,
+): void {
+  for (const { node } of nodes.filter((it) => isOutdated(it, tenant))) {
+    const last = shares.get(node)?.at(-1);
+    if (last?.tenant === tenant && (last.memoryBytes ?? last.namespaces) !== undefined)
+      shares.get(node)?.pop();
+  }
+}
+
 function divideMemoryOf(
   tenant: string,
   limitBytes: number,
@@ -249,11 +268,8 @@ function divideMemoryOf(
     const heldBytes = heldOf(node) ?? 0;
     return { node, shards, heldBytes, comingBytes: Math.min(comingBytes, limitBytes) };
   });
-  const outdated = nodes.filter(({ heartbeat }) => heartbeat.outdatedTenants?.has(tenant));
-  const isSettled = outdated.length === 0 && nodes.every((node) => node.isSettled);
-  const shares = new Map(divideMemory(limitBytes, holdings, isSettled));
-  for (const { node } of outdated) shares.delete(node);
-  return shares;
+  const isSettled = nodes.every((node) => node.isSettled && !isOutdated(node, tenant));
+  return divideMemory(limitBytes, holdings, isSettled);
 }
 
 /**

@@ -108,3 +108,19 @@ test("MEMORY STATS does not count a script's keys before its end", () => {
   world.untilEnd();
   expect(world.ask(client, ['MEMORY', 'STATS'])).toContain('keys.count,1,');
 });
+
+test("a proxy's load before a call that has no place delays no other client", () => {
+  const world = new World();
+  // The first namespaces would get the numbers of the tenants.
+  const siblings = ['a', 'b', 'c', 'd'].map((name) => siblingOf(world, name)).slice(2);
+  const [caller, reader] = [world.connect('slow', 'x1'), world.connect('slow', 'x1')];
+  const sha = world.ask(caller, ['SCRIPT', 'LOAD', `return 1 --${'x'.repeat(40_000)}`]);
+  for (const client of siblings)
+    world.begin([evalOf(`redis.call('INCR', KEYS[1]) ${spin(1000)}`)], client);
+  caller.send(['EVALSHA', sha, '1', FIRST]);
+  world.cluster.run(20);
+  reader.send(['GET', FIRST]);
+  expect(world.cluster.until(() => reader.replies.length > 0)).toBeLessThan(500);
+  world.cluster.until(() => caller.replies.length > 0);
+  expect(caller.replies).toEqual(['1']);
+});

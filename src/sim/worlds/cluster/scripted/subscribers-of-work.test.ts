@@ -66,7 +66,7 @@ describe.each(Object.entries(CHANGES))('%s in another namespace', (way, requests
 
 test.each(['a long SUBSCRIBE', 'SUBSCRIBE in MULTI'])('overlapping scripts starve no %s', (way) => {
   const { world, cluster, sibling } = withSibling();
-  const [subscribers, requests] = [[sibling(), sibling()], CHANGES[way]];
+  const [subscribers, requests] = [Array.from({ length: 10 }, sibling), CHANGES[way]];
   for (const [at, client] of [world.connect('slow'), sibling()].entries())
     client.send(...Array(30).fill(evalOf(`${spin(20)} ${PUBLISH} ${spin(300 - 70 * at)}`)));
   for (const subscriber of subscribers) subscriber.send(...requests);

@@ -73,6 +73,7 @@ test('overlapping scripts on a replica delay a change of both namespaces only un
   const endOf = (name: string) =>
     world.node(name).cluster?.replication.held(cluster.shardOf(FIRST).id)?.backlog.end;
   cluster.run(20);
+  expect(endOf(replica)).not.toBe(endOf(world.primary));
   expect(cluster.until(() => endOf(replica) === endOf(world.primary))).toBeLessThan(1000);
   cluster.until(() => readers.every(({ replies }) => replies.length === 12));
   expect(new Set(readers.flatMap(({ replies }) => replies))).toEqual(new Set(['1']));
@@ -96,4 +97,28 @@ test('short requests with large effects do not prolong the wait for a replica th
     cluster.run(400);
   }
   expect(waitedMs).toBe(1200);
+});
+
+test("a frame that waits for one tenant's script delays no short read of another", () => {
+  const world = new World(roomy);
+  const { cluster } = world;
+  const host = cluster.nodeOf(FIRST, 'replica');
+  const writers = TENANTS.map((tenant) => world.connect(tenant));
+  world.ask(writers[0], ['RPUSH', '{t}list', ...Array(100).fill('y'.repeat(1000))]);
+  const [slow, other] = TENANTS.map((tenant) => {
+    const reader = new SimClient(cluster, `reader-${tenant}`, { host, port: REPLICA_PORT });
+    world.ask(reader, ['AUTH', tenant, 'any']);
+    return reader;
+  });
+  slow.send(['EVAL_RO', spin(2000), '0']);
+  cluster.run(200);
+  const held = world.node(host).cluster?.replication.held(cluster.shardOf(FIRST).id);
+  for (let round = 0; round < 20; round++, cluster.run(0.2)) {
+    if (round === 10) writers[0].send(['RENAME', '{t}list', '{t}renamed']);
+    writers[1].send(['SET', FIRST, '1']);
+  }
+  cluster.run(50);
+  expect(held?.comingTo?.size).toBe(2);
+  other.send(['DBSIZE'], ['SCAN', '0']);
+  expect(cluster.until(() => other.replies.length === 2)).toBeLessThan(100);
 });
