@@ -70,6 +70,7 @@ export {
   type List,
   type Pending,
   type Stream,
+  BLOCK_BYTES_MAX,
 } from './collections/index.ts';
 export { averageTtlMs } from './average-ttl.ts';
 export { DomainAccount } from './domain-account.ts';

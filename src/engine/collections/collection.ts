@@ -222,6 +222,11 @@ export abstract class Collection {
 
   /** Moves to the next element; false after the last. */
   next(): boolean {
+    return this.nextStored();
+  }
+
+  /** The same, with hidden elements. */
+  nextStored(): boolean {
     while (this.end >= this.leafBytes) {
       if (this.tree.count === 0 || !this.tree.step(1)) return false;
       this.enter();

@@ -56,7 +56,7 @@ export class ExpiringFields extends FieldTable {
   }
 
   override next(): boolean {
-    while (super.next()) if (!this.isHidden) return true;
+    while (this.nextStored()) if (!this.isHidden) return true;
     return false;
   }
 

@@ -69,4 +69,5 @@ export {
   type Group,
   type Pending,
   type Stream,
+  BLOCK_BYTES_MAX,
 } from './streams/index.ts';

@@ -29,7 +29,7 @@ import type { CollectionStore } from '../store.ts';
 const PUT_AT = ID_BYTES;
 const FIELDS_AT = PUT_AT + 4;
 /** Applies whatever the settings, because a block grows by copying. */
-const BLOCK_BYTES_MAX = 64 * 1024;
+export const BLOCK_BYTES_MAX = 64 * 1024;
 /** From this many entries on, the last block reserves a quarter more capacity, up to a limit. */
 const GROWING_ENTRIES_MIN = 16;
 const GROWTH_SHIFT = 2;

@@ -37,4 +37,5 @@ export {
   type Group,
   type Pending,
 } from './groups.ts';
+export { BLOCK_BYTES_MAX } from './entry-blocks.ts';
 export { emptyStreamRoot, Stream } from './stream.ts';

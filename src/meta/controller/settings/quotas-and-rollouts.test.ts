@@ -112,7 +112,9 @@ describe('the quotas of a tenant', () => {
     const sharesOf = (): unknown[] => {
       made.nowUs += 1_000_000;
       const shares = made.step(loop);
-      return ['a', 'b'].map((name) => shares.get(nodeIdOfName(name))?.map((it) => it.memoryBytes));
+      return ['a', 'b'].map((name) =>
+        shares.get(nodeIdOfName(name))?.map((one) => one.memoryBytes),
+      );
     };
     report('a', 1, [6]);
     report('a', 2, []);

@@ -15,7 +15,6 @@ import { extendedOf } from '../algorithms/extended-precision.ts';
 import { popElements, type End } from './lists.ts';
 import { doubleIn } from './scores.ts';
 import { countAfter, namedHead, popMembers } from './sorted-set-pops.ts';
-import { mayPop } from './reply-sizes.ts';
 
 const MS_PER_SECOND = 1000;
 /** Redis keeps the deadline in a signed 64-bit integer. */
@@ -77,10 +76,12 @@ function popList(call: Call, node: NodeParts, end: End): Rest {
   if (Number.isNaN(timeoutMs)) return;
   const pop = (its: Call, key: number): Rest => {
     const { list } = its.engine.collections;
-    if (!editExisting(its, key, list) || !mayPop(its, node, list, 1, end === 'left')) return;
-    writeArrayHeader(its.out, 2);
-    writeBulk(its.out, its.bytes, its.starts[key], its.ends[key]);
-    return popElements(its, node, key, end, 1);
+    if (!editExisting(its, key, list)) return;
+    const head = (): void => {
+      writeArrayHeader(its.out, 2);
+      writeBulk(its.out, its.bytes, its.starts[key], its.ends[key]);
+    };
+    return popElements(its, node, { key, end, count: 1, head });
   };
   return takeOrWait(call, node, { first: 1, end: last, type: TYPE.list, timeoutMs, pop });
 }
@@ -134,10 +135,7 @@ function popMany(call: Call, node: NodeParts, isOfLists: boolean): Rest {
     if (side === 'min' || side === 'max') {
       return popMembers(its, node, sortedSet, { key, end: side, count, isNested: true, head });
     }
-    if (!mayPop(its, node, list, count, side === 'left')) return;
-    const popped = Math.min(count, list.count);
-    head(its.out, popped);
-    return popElements(its, node, key, side, popped);
+    return popElements(its, node, { key, end: side, count, head });
   };
   const type = isOfLists ? TYPE.list : TYPE.sortedSet;
   return takeOrWait(call, node, { first: 3, end, type, timeoutMs, pop });

@@ -1,5 +1,5 @@
 /** `LMOVE`, `RPOPLPUSH` and `LMPOP`. */
-import { writeArrayHeader, writeBulk, writeNullArray } from '../../../base/resp/index.ts';
+import { writeBulk, writeNullArray } from '../../../base/resp/index.ts';
 import type { List } from '../../../engine/index.ts';
 import { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { Call } from '../../exec/call.ts';
@@ -21,8 +21,8 @@ import {
 } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
 import { popElements, popEvent, pushEvent, type End } from './lists.ts';
-import { countAfter } from './sorted-set-pops.ts';
-import { fitsReply, mayPop } from './reply-sizes.ts';
+import { countAfter, namedHead } from './sorted-set-pops.ts';
+import { fitsReply } from './reply-sizes.ts';
 
 /** A copy of the element being moved, because freeing memory may relocate its list. */
 const moved = OutputBuffer.borrowing(1024, 256 * 1024);
@@ -133,12 +133,7 @@ function lmpop(call: Call, node: NodeParts): Rest {
   return withFirstKey(call, 2, at, (key) => {
     const { list } = call.engine.collections;
     if (key === at || !editExisting(call, key, list)) return writeNullArray(call.out, call.version);
-    if (!mayPop(call, node, list, count, end === 'left')) return;
-    const popped = Math.min(count, list.count);
-    writeArrayHeader(call.out, 2);
-    writeBulk(call.out, call.bytes, call.starts[key], call.ends[key]);
-    writeArrayHeader(call.out, popped);
-    return popElements(call, node, key, end, popped);
+    return popElements(call, node, { key, end, count, head: namedHead(call, key) });
   });
 }
 

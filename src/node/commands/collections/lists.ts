@@ -1,12 +1,13 @@
 /** List commands. */
 import { writeArrayHeader, writeInteger, writeNullArray } from '../../../base/resp/index.ts';
+import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import type { List } from '../../../engine/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { ERRORS } from '../../exec/errors.ts';
 import { openToMeasure } from '../../exec/scan-size.ts';
 import type { Handler, NodeCommand, NodeParts } from '../../node-parts.ts';
 import { itemsFrom, newElementBytes, overItems, replyTotal } from '../../exec/items.ts';
-import { begun, STEP_BYTES, STEP_ITEMS, type Rest, type Work } from '../../exec/work.ts';
+import { STEP_BYTES, STEP_ITEMS, type Rest } from '../../exec/work.ts';
 import {
   bytesFrom,
   edit,
@@ -19,13 +20,14 @@ import {
   removeWhole,
   withRoomForElement,
 } from './access.ts';
+import { lrem } from './list-removal.ts';
 import { searchList } from './list-searches.ts';
 import { removeInPlace } from './removals.ts';
 import { NO_RANKS, ranksBetween } from './ranks.ts';
-import { writeName } from './replies.ts';
+import { replaceHeader, writeName } from './replies.ts';
 import { replyRange, type ReplyForm } from './walks.ts';
 import { countIn } from './sorted-set-pops.ts';
-import { mayPop } from './reply-sizes.ts';
+import { popIfFits } from './reply-sizes.ts';
 
 export type End = 'left' | 'right';
 const LETTERS = { left: 'l', right: 'r' } as const;
@@ -68,24 +70,38 @@ function pop(call: Call, node: NodeParts, end: End): Rest {
     else call.null();
     return;
   }
-  if (!mayPop(call, node, list, count, end === 'left')) return;
-  const popped = Math.min(count, list.count);
-  if (isCounted) writeArrayHeader(call.out, popped);
-  if (popped > 0) return popElements(call, node, 1, end, popped);
-  leave(call, list);
+  return popElements(call, node, {
+    key: 1,
+    end,
+    count,
+    head: isCounted ? writeArrayHeader : undefined,
+  });
 }
 
-/** Like `popSome`, for any number of elements. It ends the edit. */
-export function popElements(
-  call: Call,
-  node: NodeParts,
-  key: number,
-  end: End,
-  count: number,
-): Rest {
+interface ListPop {
+  /** The argument with the key. */
+  readonly key: number;
+  readonly end: End;
+  readonly count: number;
+  /** Writes what comes before the elements. */
+  readonly head: ((out: OutputBuffer, popped: number) => void) | undefined;
+}
+
+/** Pops elements from the list being edited, replies with them, and ends the edit. */
+export function popElements(call: Call, node: NodeParts, wanted: ListPop): Rest {
   const { list } = call.engine.collections;
+  const { key, end, count } = wanted;
+  return popIfFits(call, node, list, { key, count, isAtStart: end === 'left' }, () =>
+    takeElements(call, node, list, wanted),
+  );
+}
+
+function takeElements(call: Call, node: NodeParts, list: List, wanted: ListPop): Rest {
+  const { key, end, head } = wanted;
+  const count = Math.min(wanted.count, list.count);
   const event = popEvent(end);
-  // The usual case allocates nothing.
+  head?.(call.out, count);
+  if (count === 0) return leave(call, list);
   if (count > 1) {
     const [from, remove] = [end === 'left' ? 0 : 'last', popper(call, list, end)] as const;
     return removeInPlace(call, node, list, { key, count, event, from, remove });
@@ -183,37 +199,6 @@ function lset(call: Call, node: NodeParts): Rest {
   });
 }
 
-function lrem(call: Call, node: NodeParts): Rest {
-  const count = call.integer(2);
-  if (Number.isNaN(count)) return;
-  if (!openToWrite(call, 1, call.engine.collections.list)) {
-    writeInteger(call.out, 0);
-    return;
-  }
-  const by = count < 0 ? -1 : 1;
-  return searchList(call, { element: 3, by, countMax: Math.abs(count) || Infinity }, (found) =>
-    removeRanks(call, node, count < 0 ? found.toReversed() : found),
-  );
-}
-
-/** @param ranks in ascending order */
-function removeRanks(call: Call, node: NodeParts, ranks: readonly number[]): Rest {
-  const { list } = call.engine.collections;
-  writeInteger(call.out, ranks.length);
-  if (ranks.length === 0) return;
-  // From the end, so that earlier ranks stay valid. Adjacent ranks go in one call.
-  const remove = (count: number, done: number): void => {
-    const first = ranks.length - done - count;
-    for (let end = first + count, at = end - 1; at >= first; at--) {
-      if (at > first && ranks[at - 1] === ranks[at] - 1) continue;
-      list.remove(ranks[at], end - at);
-      end = at;
-    }
-  };
-  editExisting(call, 1, list);
-  return removeInPlace(call, node, list, { key: 1, count: ranks.length, event: 'lrem', remove });
-}
-
 function ltrim(call: Call, node: NodeParts): Rest {
   const start = call.integer(2);
   const stop = Number.isNaN(start) ? NaN : call.integer(3);
@@ -249,8 +234,10 @@ function linsert(call: Call, node: NodeParts): Rest {
     writeInteger(call.out, 0);
     return;
   }
-  return searchList(call, { element: 3, by: 1, countMax: 1 }, ([pivot]) => {
-    if (pivot === undefined) return writeInteger(call.out, -1);
+  let pivot = -1;
+  const onMatch = (rank: number): boolean => (pivot = rank) < 0;
+  return searchList(call, { element: 3, by: 1, onMatch }, () => {
+    if (pivot < 0) return writeInteger(call.out, -1);
     return withRoomForElement(call, node, call.length(4), () =>
       insertAt(call, isBefore ? pivot : pivot + 1),
     );
@@ -309,37 +296,33 @@ function parseSearch(call: Call): Search | undefined {
   return search;
 }
 
-function lpos(call: Call): Rest {
+function lpos(call: Call, node: NodeParts): Rest {
   const search = parseSearch(call);
   if (search === undefined) return;
   const { rank, count, maxLength } = search;
-  const passed = Math.abs(rank) - 1;
-  const countMax = passed + (count === undefined ? 1 : count || Infinity);
+  const { out } = call;
+  const { list } = call.engine.collections;
+  if (!open(call, 1, list)) return count === undefined ? call.null() : writeArrayHeader(out, 0);
+  const countMax = count === undefined ? 1 : Math.min(count || Infinity, list.count);
+  const headerStart = out.length;
+  if (count !== undefined) writeArrayHeader(out, countMax);
+  const headerEnd = out.length;
+  let found = 1 - Math.abs(rank);
+  const onMatch = (place: number): boolean => {
+    if (++found > 0) writeInteger(out, place);
+    return found < countMax && out.length - headerEnd <= node.clientMemory.replyBytesMax;
+  };
   const by = rank < 0 ? -1 : 1;
-  const reply = (found: number[]): Rest =>
-    replyPlaces(call, passed > 0 ? found.slice(passed) : found, count);
-  if (!open(call, 1, call.engine.collections.list)) return reply([]);
+  // A reply above the limit is replaced with an error, like that of any read.
   return searchList(
     call,
-    { element: 2, by, countMax, comparisonsMax: maxLength || Infinity },
-    reply,
+    { element: 2, by, onMatch, comparisonsMax: maxLength || Infinity },
+    () => {
+      if (found === countMax) return;
+      if (count === undefined) return call.null();
+      replaceHeader(out, headerStart, headerEnd, () => writeArrayHeader(out, Math.max(0, found)));
+    },
   );
-}
-
-function replyPlaces(call: Call, places: readonly number[], count: number | undefined): Rest {
-  if (count !== undefined) {
-    writeArrayHeader(call.out, places.length);
-    return begun(writePlaces(call, places));
-  }
-  if (places.length > 0) writeInteger(call.out, places[0]);
-  else call.null();
-}
-
-function* writePlaces({ out }: Call, places: readonly number[]): Work {
-  for (let at = 0; at < places.length; at++) {
-    if (at > 0 && at % STEP_ITEMS === 0) yield;
-    writeInteger(out, places[at]);
-  }
 }
 
 type Row = Omit<NodeCommand, 'group' | 'keys' | 'isStateless'> & { readonly access: string };

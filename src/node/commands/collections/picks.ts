@@ -16,7 +16,13 @@ import { replaceHeader, writeName, writeValue } from './replies.ts';
 import { ofSet } from './sets.ts';
 import { ofSortedSet } from './sorted-sets.ts';
 import { eachOf, ELEMENT_BYTES, PIECE_BYTES } from './walks.ts';
-import { earlierBytes, fitsPopped, fitsReply, FRAMING_BYTES_MAX, mayPop } from './reply-sizes.ts';
+import {
+  earlierBytes,
+  fitsPopped,
+  fitsReply,
+  FRAMING_BYTES_MAX,
+  popIfFits,
+} from './reply-sizes.ts';
 
 /** To pick one element in three or more, a full walk is faster than seeking each. */
 const WALK_SHARE = 3;
@@ -34,15 +40,13 @@ function randomBelow(random: Random, below: number): number {
 /** How many hidden (expired) elements to draw before falling back to a linear walk. */
 const DRAWS_MAX = 64;
 
-/** Moves the cursor to a uniformly random element. Returns whether that took a walk. */
+/** Moves the cursor to a uniformly random element. False if it has found only hidden ones. */
 function draw(random: Random, collection: Collection): boolean {
   for (let draws = 0; draws < DRAWS_MAX; draws++) {
     collection.seek(randomBelow(random, collection.tree.count));
-    if (!collection.isHidden) return false;
+    if (!collection.isHidden) return true;
   }
-  let left = randomBelow(random, collection.count);
-  for (collection.begin(); collection.next() && left > 0;) left--;
-  return true;
+  return false;
 }
 
 /** Visits `count` distinct random elements. */
@@ -145,8 +149,13 @@ function* pickRepeated(
 ): Work {
   let bytes = 0;
   for (let done = 1; done <= count; done++) {
-    if (draw(random, collection)) bytes += STEP_BYTES;
-    visit();
+    if (draw(random, collection)) visit();
+    else {
+      let left = randomBelow(random, collection.count);
+      yield* eachOf(collection, () => left-- > 0);
+      visit();
+      bytes += STEP_BYTES;
+    }
     bytes += collection.elementBytes;
     if (done % STEP_ITEMS !== 0 && bytes < STEP_BYTES) continue;
     bytes = 0;
@@ -175,13 +184,13 @@ function sizeOfPick(call: Call, collection: Collection): number {
 function hrandfield(call: Call, node: NodeParts): Rest {
   const { hash } = call.engine.collections;
   if (call.count === 2) {
-    if (open(call, 1, hash)) {
-      draw(node.runtime.random, hash);
-      writeName(call.out, hash);
-    } else {
-      call.null();
-    }
-    return;
+    const { random } = node.runtime;
+    if (!open(call, 1, hash)) return call.null();
+    if (draw(random, hash)) return writeName(call.out, hash);
+    return replyInSteps(call, node, {
+      collections: [hash],
+      write: ({ out }) => pickRepeated(random, hash, 1, () => writeName(out, hash)),
+    });
   }
   const hasValues = call.count > 3;
   const count = parsePickCount(call, false);
@@ -248,9 +257,16 @@ function spop(call: Call, node: NodeParts): Rest {
   }
   const popped = Math.min(count, set.count);
   const isAll = popped === set.count;
+  if (!isAll && popped <= 1) return popDrawn(call, node, set, popped);
   // The first members stand for those that are drawn.
-  if ((isAll || popped > 1) && !mayPop(call, node, set, count, true)) return;
-  if (popped > (isAll ? removedTogether(set) : 0)) return popInPlace(call, node, set, popped);
+  return popIfFits(call, node, set, { key: 1, count, isAtStart: true }, () =>
+    popDrawn(call, node, set, popped),
+  );
+}
+
+function popDrawn(call: Call, node: NodeParts, set: FieldTable, popped: number): Rest {
+  if (popped > (popped === set.count ? removedTogether(set) : 0))
+    return popInPlace(call, node, set, popped);
   if (call.count === 3) writeSetHeader(call.out, popped, call.version);
   if (popped === 0) return void set.close();
   for (set.begin(); set.next();) writeName(call.out, set);

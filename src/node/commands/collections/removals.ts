@@ -66,7 +66,7 @@ function nextStep(collection: Collection, removal: Removal, left: number, kept: 
 function* removeAll(call: Call, collection: Collection, removal: Removal): Work {
   const { key, count, event, remove } = removal;
   const read = count === collection.count ? removal.read : undefined;
-  call.eventsSent = new Set();
+  call.eventsSent ??= new Set();
   for (let done = 0, some = 0; done < count && removal.isOver?.() !== true; done += some) {
     if (done > 0) yield;
     const isThere = editExisting(call, key, collection);

@@ -188,3 +188,38 @@ test('a client that has yet to read one large element is not disconnected for an
   expect(other.ask(['LPOP', 'k']).slice(0, 21)).toBe('-ERR the reply and th');
   expect(world.cacheNode.stats.disconnectedSlow).toBe(0);
 });
+
+const SHARED_NAMES = range(20).flatMap((at) => [`a-long-name-of-a-field-${at}`, '']);
+const EMPTY_FIELDS = range(300).flatMap(() => ['', '']);
+
+test.each([
+  ['shared field names', SHARED_NAMES, 200],
+  ['empty fields', EMPTY_FIELDS, 30],
+])('entries with %s change no group if they do not fit a reply', async (_, fields, count) => {
+  await using running = await startCacheNode({ outputBytesMax: LIMIT });
+  await using client = await WireClient.to(running.port);
+  const ids = range(count).map((at) => `${at}-1`);
+  await client.exchange([
+    ...ids.map((id) => ['XADD', 's', id, ...fields]),
+    ...['old', 'new'].map((group) => ['XGROUP', 'CREATE', 's', group, '0']),
+    ...ids.map(() => 'XREADGROUP GROUP old first COUNT 1 STREAMS s >'.split(' ')),
+  ]);
+  expect(Number(String(await client.ask('MEMORY', 'USAGE', 's')).slice(1))).toBeLessThan(LIMIT / 2);
+  const stateOf = async () =>
+    String(
+      await client.exchange([
+        ['XINFO', 'GROUPS', 's'],
+        ['XPENDING', 's', 'old'],
+      ]),
+    );
+  const before = await stateOf();
+  for (const request of [
+    'XREADGROUP GROUP new second NOACK STREAMS s >',
+    'XREADGROUP GROUP new second STREAMS s >',
+    `XAUTOCLAIM s old second 0 0 COUNT ${count}`,
+    `XCLAIM s old second 0 ${ids.join(' ')}`,
+  ]) {
+    expect(String(await client.ask(...request.split(' ')))).toMatch(/^-ERR the reply has/);
+    expect(await stateOf()).toBe(before);
+  }
+});

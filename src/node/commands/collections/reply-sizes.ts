@@ -11,7 +11,9 @@ import {
 import { bulkBytes } from '../../../base/resp/index.ts';
 import type { Call } from '../../exec/call.ts';
 import { NO_ROOM_FOR_REPLY, replyTooLong } from '../../exec/errors.ts';
+import { begun, ITEMS_AT_ONCE, type Rest, type Work } from '../../exec/work.ts';
 import type { NodeParts } from '../../node-parts.ts';
+import { editExisting } from './access.ts';
 
 /** The most RESP overhead per element, including a score. */
 export const FRAMING_BYTES_MAX = 48;
@@ -40,28 +42,6 @@ export function bytesOfValues(call: Call, hash: FieldTable, first: number, end: 
   return bytes;
 }
 
-/** The same as `fitsPopped`, for up to `count` elements at one end of a collection. */
-function fitsEnd(
-  call: Call,
-  node: NodeParts,
-  collection: Collection,
-  count: number,
-  isAtStart: boolean,
-): boolean {
-  const taken = Math.min(count, collection.count);
-  // The reply may begin with one of the request's keys.
-  const keyBytes = Math.min(KEY_LENGTH_MAX, call.ends[call.count - 1] - call.starts[0]);
-  const headBytes = earlierBytes(call, node) + FRAMING_BYTES_MAX + keyBytes;
-  const bytesMax = headBytes + collection.bytes + taken * FRAMING_BYTES_MAX;
-  if (bytesMax > node.clientMemory.replyBytesLeft)
-    return fitsPopped(call, node, headBytes + bytesAtEnd(collection, taken, isAtStart));
-  if (node.atomic.running === undefined) {
-    const averageBytes = collection.bytes / collection.count + FRAMING_BYTES_MIN;
-    node.clientMemory.notePop(call.session, headBytes + Math.ceil(taken * averageBytes));
-  }
-  return true;
-}
-
 /** A client that is disconnected for its reply loses what it has popped, so that must fit beside the unread replies. */
 export function fitsPopped(call: Call, node: NodeParts, bytes: number): boolean {
   const { atomic, clientMemory } = node;
@@ -77,10 +57,9 @@ export function fitsPopped(call: Call, node: NodeParts, bytes: number): boolean 
 export const earlierBytes = ({ out }: Call, { atomic }: NodeParts): number =>
   atomic.hasParts && atomic.running === undefined ? out.length : 0;
 
-function bytesAtEnd(collection: Collection, taken: number, isAtStart: boolean): number {
+function bytesOfRanks(collection: Collection, first: number, count: number): number {
   let bytes = 0;
-  const first = isAtStart ? 0 : collection.count - taken;
-  collection.walk(first, taken, 1, () => {
+  collection.walk(first, count, 1, () => {
     bytes += bulkBytes(collection.nameLength);
     if (collection instanceof SortedSet)
       bytes += PAIR_BYTES + bulkBytes(lengthOf(collection.score));
@@ -92,15 +71,60 @@ function bytesAtEnd(collection: Collection, taken: number, isAtStart: boolean): 
 const lengthOf = (score: number): number =>
   Number.isSafeInteger(score) && !Object.is(score, -0) ? `${score}`.length : SCORE_LENGTH_MAX;
 
-/** The same for a collection that is being edited, which is closed after an error reply. */
-export function mayPop(
+/** Up to `count` elements at one end of the collection whose key is in this argument. */
+interface Popped {
+  readonly key: number;
+  readonly count: number;
+  readonly isAtStart: boolean;
+}
+
+/**
+ * For a collection that is being edited: calls `pop` with that edit if the reply fits, as in `fitsPopped`.
+ * Otherwise it ends the edit, and replies with an error.
+ */
+export function popIfFits(
   call: Call,
   node: NodeParts,
   collection: Collection,
-  count: number,
-  isAtStart: boolean,
-): boolean {
-  if (fitsEnd(call, node, collection, count, isAtStart)) return true;
-  collection.close();
-  return false;
+  { key, count, isAtStart }: Popped,
+  pop: () => Rest,
+): Rest {
+  const taken = Math.min(count, collection.count);
+  // The reply may begin with one of the request's keys.
+  const keyBytes = Math.min(KEY_LENGTH_MAX, call.ends[call.count - 1] - call.starts[0]);
+  const headBytes = earlierBytes(call, node) + FRAMING_BYTES_MAX + keyBytes;
+  const bytesMax = headBytes + collection.bytes + taken * FRAMING_BYTES_MAX;
+  if (bytesMax > node.clientMemory.replyBytesLeft) {
+    const first = isAtStart ? 0 : collection.count - taken;
+    return begun(measureThenPop(call, node, collection, { key, first, taken, headBytes }, pop));
+  }
+  if (node.atomic.running === undefined) {
+    const averageBytes = collection.bytes / collection.count + FRAMING_BYTES_MIN;
+    node.clientMemory.notePop(call.session, headBytes + Math.ceil(taken * averageBytes));
+  }
+  return pop();
+}
+
+function* measureThenPop(
+  call: Call,
+  node: NodeParts,
+  collection: Collection,
+  { key, first, taken, headBytes }: Record<'key' | 'first' | 'taken' | 'headBytes', number>,
+  pop: () => Rest,
+): Work {
+  let bytes = headBytes;
+  for (let done = 0; done < taken; done += ITEMS_AT_ONCE) {
+    if (done > 0) {
+      collection.close();
+      yield;
+      editExisting(call, key, collection);
+    }
+    bytes += bytesOfRanks(collection, first + done, Math.min(ITEMS_AT_ONCE, taken - done));
+  }
+  if (!fitsPopped(call, node, bytes)) return void collection.close();
+  const rest = pop();
+  if (rest === undefined) return;
+  // Its first step may make changes, and this may still be the request's.
+  yield;
+  yield* rest;
 }

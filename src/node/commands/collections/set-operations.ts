@@ -41,10 +41,11 @@ function combine(operation: Operation, sets: Operands, space: Workspace, visit: 
 /** Walking the smallest source needs the fewest lookups. `onFound` gets them in order of size. */
 export function* eachInAll(sets: Operands, visit: Visit, onFound?: OnFound): Work {
   if (sets.hasMissing) return;
-  const { counts } = sets;
-  const order = yield* placesInOrder(counts.length, (one, other) => counts[one] - counts[other]);
-  yield* eachTested(sets, order, true, visit, onFound);
+  yield* eachTested(sets, yield* placesBySize(sets), true, visit, onFound);
 }
+
+export const placesBySize = ({ counts }: Operands): Work<ArrayLike<number>> =>
+  placesInOrder(counts.length, (one, other) => counts[one] - counts[other]);
 
 /** Visits the members of the source at `order[0]` that all the others have, or that none has. */
 function* eachTested(

@@ -19,6 +19,7 @@ import {
   indexBytesOf,
   isInEarlier,
   parseLimit,
+  placesBySize,
   replyCommonCount,
 } from './set-operations.ts';
 import { eachOf } from './walks.ts';
@@ -79,15 +80,16 @@ function parseOptions(
 /** Infinity times 0, and infinity minus infinity, count as 0. */
 const finite = (score: number): number => (Number.isNaN(score) ? 0 : score);
 
+/** As in Redis, `MIN` and `MAX` ignore an `other` that is NaN. */
 function aggregated(one: number, other: number, { aggregate }: Options): number {
-  if (aggregate === 'min') return Math.min(one, other);
-  return aggregate === 'max' ? Math.max(one, other) : finite(one + other);
+  if (aggregate === 'sum') return finite(one + other);
+  return (aggregate === 'min' ? other < one : other > one) ? other : one;
 }
 
 function* combine({ operation, sets, options }: Combined, space: Workspace): Work<ScoredMembers> {
   const members = new ScoredMembers(space);
   const weighted: Weighted = (source, place) =>
-    finite(options.weights[sets.positions[place]] * scoreOf(source));
+    options.weights[sets.positions[place]] * scoreOf(source);
   let score = 0;
   const add = (source: Source): boolean => {
     members.add(source, operation === 'diff' ? scoreOf(source) : score);
@@ -98,7 +100,7 @@ function* combine({ operation, sets, options }: Combined, space: Workspace): Wor
   } else if (operation === 'inter') {
     yield* eachInAll(sets, add, (source, place, isFirst) => {
       const own = weighted(source, place);
-      score = isFirst ? own : aggregated(score, own, options);
+      score = isFirst ? finite(own) : aggregated(score, own, options);
     });
   } else if (sets.counts.length <= SETS_SEARCHED) {
     yield* unite(members, sets, weighted, options);
@@ -108,7 +110,7 @@ function* combine({ operation, sets, options }: Combined, space: Workspace): Wor
   return members;
 }
 
-/** The weighted score of a source's current member. */
+/** The weighted score of a source's current member. Scores are added in order of size, as in Redis. */
 type Weighted = (source: Source, place: number) => number;
 
 function* unite(
@@ -117,15 +119,18 @@ function* unite(
   weighted: Weighted,
   options: Options,
 ): Work {
-  const { length } = sets.counts;
-  for (let place = 0; place < length; place++) {
+  const order = yield* placesBySize(sets);
+  for (let place = 0; place < order.length; place++) {
     const source = sets.walked(place);
     yield* eachOf(source, () => {
       if (isInEarlier(sets, place, source)) return;
-      let score = weighted(source, place);
-      for (let later = place + 1; later < length; later++) {
-        const other = sets.find(later, source);
-        if (other !== undefined) score = aggregated(score, weighted(other, later), options);
+      let score = NaN;
+      for (let at = 0; at < order.length; at++) {
+        const next = order[at];
+        const other = next > place ? sets.find(next, source) : source;
+        if (next < place || other === undefined) continue;
+        const own = finite(weighted(other, next));
+        score = Number.isNaN(score) ? own : aggregated(score, own, options);
       }
       members.add(source, score);
     });
@@ -141,11 +146,13 @@ function* uniteByIndex(
   space: Workspace,
 ): Work {
   const index = new HashIndex(sets.members, space);
-  for (let place = 0; place < sets.counts.length; place++) {
+  const order = yield* placesBySize(sets);
+  for (let done = 0; done < order.length; done++) {
+    const place = order[done];
     const source = sets.walked(place);
     const isSame = (at: number): boolean => members.isNamedLike(at, source);
     yield* eachOf(source, () => {
-      const score = weighted(source, place);
+      const score = finite(weighted(source, place));
       const at = index.findOrAdd(hashOfMember(space, source), members.count, isSame);
       if (at === undefined) members.add(source, score);
       else members.setScoreAt(at, aggregated(members.scoreAt(at), score, options));

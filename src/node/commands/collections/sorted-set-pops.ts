@@ -16,7 +16,7 @@ import { editExisting, withFirstKey } from './access.ts';
 import { countedKeys } from './counted-keys.ts';
 import { writeName } from './replies.ts';
 import { ofSortedSet } from './sorted-sets.ts';
-import { mayPop } from './reply-sizes.ts';
+import { popIfFits } from './reply-sizes.ts';
 
 type End = 'min' | 'max';
 
@@ -33,8 +33,14 @@ export interface Pop {
 
 /** Pops members from the set being edited, replies with them, and ends the edit. */
 export function popMembers(call: Call, node: NodeParts, set: SortedSet, wanted: Pop): Rest {
+  const { key, end, count } = wanted;
+  return popIfFits(call, node, set, { key, count, isAtStart: end === 'min' }, () =>
+    takeMembers(call, node, set, wanted),
+  );
+}
+
+function takeMembers(call: Call, node: NodeParts, set: SortedSet, wanted: Pop): Rest {
   const { key, end, count, isNested, head } = wanted;
-  if (!mayPop(call, node, set, count, end === 'min')) return;
   const { version } = call;
   const popped = Math.min(count, set.count);
 
@@ -60,7 +66,7 @@ export function popMembers(call: Call, node: NodeParts, set: SortedSet, wanted: 
   return removeInPlace(call, node, set, { key, count: popped, event, from, remove, read });
 }
 
-/** Returns the writer of a `ZMPOP` reply's header, which includes the key. */
+/** Returns the writer of an `LMPOP` or `ZMPOP` reply's header, which includes the key. */
 export function namedHead(call: Call, key: number): Pop['head'] {
   const name = call.copy(key);
   return (out, popped) => {

@@ -14,9 +14,9 @@ export const ELEMENT_BYTES = 128;
 /** Visits all elements, until `visit` returns false. */
 export function* eachOf(collection: Collection, visit: () => boolean | void): Work {
   let left = PIECE_BYTES;
-  for (collection.begin(); collection.next();) {
+  for (collection.begin(); collection.nextStored();) {
     left -= collection.elementBytes + ELEMENT_BYTES;
-    if (visit() === false) return;
+    if (!collection.isHidden && visit() === false) return;
     if (left > 0) continue;
     yield;
     left = PIECE_BYTES;

@@ -26,7 +26,7 @@ import {
   rowBytes,
 } from './group-access.ts';
 import { writeId } from './ids.ts';
-import { ENTRY_FRAMING_BYTES, writeEntry, writtenBytes } from './replies.ts';
+import { entriesBytesMax, ENTRY_FRAMING_BYTES, writeEntry, writtenBytes } from './replies.ts';
 
 const CLAIMED_TOGETHER = 64;
 
@@ -116,8 +116,8 @@ function fitsBounds(
   node: NodeParts,
   { countMax, repeatsMax, isOnlyIds, together }: Claim,
 ): boolean {
-  const entriesBytes = isOnlyIds ? 0 : sizeAt(call, 1) * repeatsMax;
-  if (entriesBytes + countMax * ENTRY_FRAMING_BYTES > node.clientMemory.replyBytesMax) return false;
+  const streamBytes = isOnlyIds ? 0 : sizeAt(call, 1) * repeatsMax;
+  if (entriesBytesMax(streamBytes, countMax) > node.clientMemory.replyBytesMax) return false;
   return (
     countMax <= together || call.engine.allocator.claimBytes(call.domain, bytesOf(call, countMax))
   );

@@ -243,8 +243,10 @@ export function* replyBytesOf(
         if (stream.isFound) stream.walk(before, 1, 1, add);
         else bytes += ENTRY_FRAMING_BYTES;
       }
-      yield;
-      if (pending !== undefined && pending.length < most) break;
+      const isLast = done + most === count || (pending !== undefined && pending.length < most);
+      // A short read of one large stream stays in its first step.
+      if (!isLast || keys.length > 1) yield;
+      if (isLast) break;
     }
     if (after === undefined && count > 0)
       delivered.set(name, {

@@ -23,6 +23,7 @@ import { deliveredBytesMax, moveByRead } from './group-needs.ts';
 import { idIn } from './ids.ts';
 import { BLOCK_TIMEOUT, parseRead, type ReadOptions } from './read-options.ts';
 import { writeStreamsHeader } from './reading.ts';
+import { entriesBytesMax } from './replies.ts';
 
 const NO_LAST =
   'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of ' +
@@ -75,9 +76,11 @@ function* read(call: Call, node: NodeParts, options: ReadOptions, attempt: Attem
     const entries = entriesAt(call, options, key, wanted);
     if (entries === undefined) return true;
     if (entries !== 0) found++;
-    exceedsBatch ||= (entries === HISTORY ? options.count : entries) > batch;
+    const countMax = entries === HISTORY ? options.count : entries;
+    exceedsBatch ||= countMax > batch;
     rows += rowsOf(entries);
-    bytesMax += call.engine.arena.recordBytes(call.find(key));
+    if (countMax > 0)
+      bytesMax += entriesBytesMax(call.engine.arena.recordBytes(call.find(key)), countMax);
     wanted.entries.push(entries);
     if (keys.push(key) % STREAMS_TOGETHER === 0) yield;
   }

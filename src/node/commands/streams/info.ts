@@ -10,7 +10,6 @@ import {
   UNKNOWN,
   type Consumer,
   type Group,
-  type Pending,
   type Stream,
 } from '../../../engine/index.ts';
 import {
@@ -246,33 +245,19 @@ function* writeConsumer(
     'active-time': consumer.activeMs,
     'pel-count': consumer.pending,
     *pending() {
-      const found = yield* ownedBy(stream, group, consumer, Math.min(countMax, consumer.pending));
-      writeArrayHeader(out, found.length);
-      for (const [at, { id, deliveredMs, times }] of found.entries()) {
-        if (at % TOGETHER === TOGETHER - 1) yield;
+      let left = Math.min(countMax, consumer.pending);
+      writeArrayHeader(out, left);
+      if (left === 0) return;
+      for (const { id, deliveredMs, times } of ownedFrom(stream, group, consumer.name, newId())) {
         writeArrayHeader(out, 3);
         writeId(out, id);
         writeInteger(out, deliveredMs);
         writeInteger(out, times);
+        if (--left === 0) return;
+        if (left % TOGETHER === 0) yield;
       }
     },
   });
-}
-
-/** The consumer's first `count` pending entries. */
-function* ownedBy(
-  stream: Stream,
-  group: Group,
-  { name }: Consumer,
-  count: number,
-): Generator<undefined, Pending[]> {
-  const found: Pending[] = [];
-  if (count === 0) return found;
-  for (const pending of ownedFrom(stream, group, name, newId())) {
-    if (found.push(pending) === count) break;
-    if (found.length % TOGETHER === 0) yield;
-  }
-  return found;
 }
 
 const SUBCOMMAND = subcommandsWith({

@@ -1,5 +1,5 @@
 /** Writes stream entries to replies: an id, and an array of fields and values. */
-import { newId, type Stream } from '../../../engine/index.ts';
+import { BLOCK_BYTES_MAX, newId, type Stream } from '../../../engine/index.ts';
 import { bulkBytes, writeArrayHeader, writeBulk } from '../../../base/resp/index.ts';
 import type { OutputBuffer } from '../../../base/runtime/index.ts';
 import { writeId } from './ids.ts';
@@ -22,6 +22,15 @@ export function writeEntry(out: OutputBuffer, stream: Stream): void {
 
 /** The most that an entry's id and array headers take. */
 export const ENTRY_FRAMING_BYTES = 64;
+
+/** A field's name and value take one stored byte at least, and this many in a reply when both are empty. */
+const EXPANSION_MAX = 12;
+
+/** The most that this many entries of a stream take in a reply. A block stores their field names once. */
+export function entriesBytesMax(streamBytes: number, count: number): number {
+  const sharedBytes = Math.min(streamBytes, BLOCK_BYTES_MAX);
+  return EXPANSION_MAX * streamBytes + count * (sharedBytes + ENTRY_FRAMING_BYTES);
+}
 
 /** The most that `writeEntry` writes for the current entry. */
 export function writtenBytes(stream: Stream): number {
