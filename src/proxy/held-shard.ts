@@ -99,7 +99,7 @@ export class HeldShard {
    */
   expire(nowUs: number, longHoldMs: number, onLate: (request: Request) => void): void {
     const holdUs = this.#counts.holdMs() * 1000;
-    if (Math.min(this.#sinceBusyUs(), this.from?.sinceBusyUs(true) ?? Infinity) <= holdUs) return;
+    if (this.#sinceBusyUs() <= holdUs) return;
     const isLate = ({ sinceUs }: Request): boolean => nowUs - sinceUs > holdUs;
     const mayStay = ({ sinceUs, receiver }: Request): boolean =>
       nowUs - sinceUs <= longHoldMs * 1000 && clientsOf(receiver).some(isConnected);

@@ -280,10 +280,15 @@ export class KeySpace implements LinkOwner {
   #heldShard(shard: number): HeldShard {
     let held = this.#held.get(shard);
     if (held === undefined) {
-      const { counts, busyNodes, routing } = this.#host;
-      held = new HeldShard(counts, () =>
-        busyNodes.sinceBusyUs(routing.map.shards.at(this.#shardOf(shard)?.id ?? shard)?.primary),
-      );
+      const { counts, busyNodes, routing, runtime } = this.#host;
+      // The last busy notice of a former primary that still had requests of the shard.
+      let busyAtUs = -Infinity;
+      held = new HeldShard(counts, () => {
+        const nowUs = runtime.clock.monotonicUs();
+        if (held?.from?.has(shard) === true) busyAtUs = nowUs - held.from.sinceBusyUs(true);
+        const primary = routing.map.shards.at(shard)?.primary;
+        return Math.min(nowUs - busyAtUs, busyNodes.sinceBusyUs(primary));
+      });
       this.#held.set(shard, held);
       this.#routes[shard] = undefined;
       this.#host.onHeld();

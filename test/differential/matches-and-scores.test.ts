@@ -6,7 +6,11 @@ import { runs } from '../harness/effort.ts';
 import { redisServerIsMissing, startRedisServer } from '../harness/redis-server.ts';
 import { WireClient } from '../harness/wire-client.ts';
 
-async function compare(cases: fc.Arbitrary<string[][]>, numRuns: number, shown = String) {
+async function compare(
+  cases: fc.Arbitrary<string[][]>,
+  numRuns: number,
+  shown: (reply: Buffer) => string = String,
+) {
   await using node = await startCacheNode();
   await using server = await startRedisServer();
   await using ours = await WireClient.to(node.port);

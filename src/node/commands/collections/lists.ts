@@ -27,7 +27,7 @@ import { NO_RANKS, ranksBetween } from './ranks.ts';
 import { replaceHeader, writeName } from './replies.ts';
 import { replyRange, type ReplyForm } from './walks.ts';
 import { countIn } from './sorted-set-pops.ts';
-import { popIfFits } from './reply-sizes.ts';
+import { fitsReply, popIfFits } from './reply-sizes.ts';
 
 export type End = 'left' | 'right';
 const LETTERS = { left: 'l', right: 'r' } as const;
@@ -313,11 +313,15 @@ function lpos(call: Call, node: NodeParts): Rest {
     return found < countMax && out.length - headerEnd <= node.clientMemory.replyBytesMax;
   };
   const by = rank < 0 ? -1 : 1;
-  // A reply above the limit is replaced with an error, like that of any read.
   return searchList(
     call,
     { element: 2, by, onMatch, comparisonsMax: maxLength || Infinity },
     () => {
+      const bytes = out.length - headerEnd;
+      if (bytes > node.clientMemory.replyBytesMax) {
+        out.length = headerStart;
+        return void fitsReply(call, node, bytes);
+      }
       if (found === countMax) return;
       if (count === undefined) return call.null();
       replaceHeader(out, headerStart, headerEnd, () => writeArrayHeader(out, Math.max(0, found)));

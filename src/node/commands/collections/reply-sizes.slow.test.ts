@@ -39,6 +39,7 @@ const CASES = [
   ['ZMPOP with long scores', THIRDS, withCount('ZMPOP 1 k MIN COUNT #')],
   ['HRANDFIELD', HASH, (count: number) => ['EVAL', HRANDFIELD, '1', 'k', `-${count}`]],
   ['XREAD', STREAM, readRepeatedly],
+  ['LPOS', [['RPUSH', 'k', ...range(COUNT).map(() => 'a')]], withCount('LPOS k a COUNT #')],
 ] as const;
 const HRANDFIELD = 'return redis.call("HRANDFIELD", KEYS[1], ARGV[1])';
 
@@ -222,4 +223,24 @@ test.each([
     expect(String(await client.ask(...request.split(' ')))).toMatch(/^-ERR the reply has/);
     expect(await stateOf()).toBe(before);
   }
+});
+
+test('a small claim of a stream whose reply is measured needs no free memory', async () => {
+  const settings = {
+    outputBytesMax: LIMIT,
+    memoryBytes: 4 * 1024 ** 2,
+    policy: 'noeviction',
+  } as const;
+  await using running = await startCacheNode(settings);
+  await using client = await WireClient.to(running.port);
+  const ask = async (request: string) => String(await client.ask(...request.split(' ')));
+  await client.exchange(range(3000).map((at) => ['XADD', 's', `${at}-1`, 'f', 'v']));
+  await ask('XGROUP CREATE s g 0');
+  await ask('XREADGROUP GROUP g a COUNT 10 STREAMS s >');
+  for (let at = 0; (await ask(`SET ${at} ${'v'.repeat(2000)}`)) === '+OK\r\n';) at++;
+  const read = `XREADGROUP GROUP g ${'c'.repeat(2000)} COUNT 10 STREAMS s >`;
+  let reply = await ask(read);
+  while (reply.startsWith('*1')) reply = await ask(read);
+  expect(reply).toMatch(/^-OOM/);
+  expect(await ask('XCLAIM s g b 0 7-1')).toMatch(/^\*1\r\n/);
 });

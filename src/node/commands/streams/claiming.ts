@@ -143,5 +143,7 @@ function* settle(call: Call, node: NodeParts, claim: Claim): Work<boolean> {
     });
   }
   if (!fitsReply(call, node, replyBytes)) return false;
+  // A small claim reserves its rows when it runs.
+  if (claim.countMax <= claim.together) return true;
   return yield* reserveMemory(call, node, reservedFor(addedBytes + ownBytes, 1));
 }

@@ -175,3 +175,30 @@ test("a transaction that waits for another tenant's lock delays no read", () => 
   cluster.until(() => writer.replies.length === 3);
   expect(writer.replies[2]).toBe('OK');
 });
+
+test("a request from before a split holds its shard no longer for another tenant's scripts", () => {
+  const { world, cluster, key: inShard } = withTwoShards();
+  const whole = cluster.shardOf(inShard);
+  const key = Array.from({ length: 2000 }, (_, at) => `key${at}`).find(
+    (it) => slotOfText(it) <= whole.slotLast && slotOfText(it) > whole.slotLast - 300,
+  );
+  assert(key);
+  const [client, neighbour] = [world.connect('slow', 'x1'), world.connect('other', 'x1')];
+  const script = (ms: number) => evalOf(`redis.call('INCR', KEYS[1]) ${spin(ms)}`);
+  world.ask(client, ['GET', key]);
+  world.begin([script(2500)]);
+  client.send(['INCR', key]);
+  cluster.run(10);
+  cluster.atLeader((it) => it.call('shard.split', { shard: whole.id }, 20_000, () => {}));
+  cluster.until(() => cluster.shardOf(key).id !== whole.id);
+  cluster.run(1200);
+  const shard = cluster.shardOf(key).id;
+  cluster.atLeader((it) => it.call('shard.failover', { shard }, 20_000, () => {}));
+  cluster.untilFailover(key);
+  world.connect('other').send(...Array.from({ length: 6 }, () => script(2000)));
+  for (let round = 0; round < 35; round++, cluster.run(200)) neighbour.send(['GET', FIRST]);
+  const reader = world.connect('slow', 'x1');
+  reader.send(['EXISTS', key]);
+  expect(cluster.until(() => reader.replies.length > 0)).toBeLessThan(100);
+  expect(reader.replies).toEqual([expect.stringMatching(/^[01]$/)]);
+});
