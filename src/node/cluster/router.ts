@@ -208,6 +208,7 @@ export class Router {
   #awaitsFrame(call: Call, command: Command, slot: number): boolean {
     const { session } = call;
     const databases = session.namespace?.databases;
+    // `SCAN` counts as slow, but takes one page at a time.
     const mayDelayFrame = mayBeLong(call, command) && command.fullName !== 'scan';
     const isAwaited = (held: HeldShard): boolean =>
       held.isHalfApplied(databases) || (mayDelayFrame && held.awaitsReads(databases));

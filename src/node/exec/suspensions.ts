@@ -330,8 +330,8 @@ export class Suspensions {
     else if (hasNoPlace) this.#keepsPlace.set(session, () => this.#hasNoPlace(session, command));
     else this.#keepsPlace.delete(session);
     const isWhole = session.transaction === undefined || command.isExec;
-    const isOfData = command.usesKeyspace && command.isOfScripting === command.isScript;
-    const mayBeOvertaken = isOfData && !isOwnWait && isWhole;
+    const managesCode = command.isOfScripting && !command.isScript;
+    const mayBeOvertaken = command.usesKeyspace && !managesCode && !isOwnWait && isWhole;
     session.block({ reason: 'namespace', request: call.keepForExecution(), mayBeOvertaken });
     return true;
   }

@@ -142,13 +142,8 @@ export class Watches {
   haveChanged({ watched }: Watcher): boolean {
     if (watched === undefined) return false;
     const { engine } = this.#node;
-    for (const {
-      domain,
-      key,
-      slot,
-      epoch,
-      expiresAtMs: untilMs = Infinity,
-    } of watched.watches.values()) {
+    for (const watch of watched.watches.values()) {
+      const { domain, key, slot, epoch, expiresAtMs: untilMs = Infinity } = watch;
       engine.find(domain, key, 0, key.length);
       if (this.epochOf(slot) !== epoch || untilMs <= engine.nowMs) return true;
     }

@@ -36,9 +36,9 @@ interface Matches {
   kept: number;
 }
 
-function* removeBatches(call: Call, node: NodeParts, matches: Matches, first: Rest): Work {
+function* removeBatches(call: Call, node: NodeParts, matches: Matches, first: Work): Work {
   call.eventsSent ??= new Set();
-  yield* andThen(first);
+  yield* first;
   while (matches.left > 0) {
     yield;
     if (!openToWrite(call, 1, call.engine.collections.list)) break;

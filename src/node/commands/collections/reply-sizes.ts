@@ -124,7 +124,7 @@ function* measureThenPop(
   if (!fitsPopped(call, node, bytes)) return void collection.close();
   const rest = pop();
   if (rest === undefined) return;
-  // Its first step may make changes, and this may still be the request's.
+  // It changes keys in several steps, so it must not begin before the request is atomic: see `begun`.
   yield;
   yield* rest;
 }

@@ -176,7 +176,7 @@ test("a transaction that waits for another tenant's lock delays no read", () => 
   expect(writer.replies[2]).toBe('OK');
 });
 
-test("a request from before a split holds its shard no longer for another tenant's scripts", () => {
+test("another tenant's scripts do not prolong the hold of a shard that is split under a request", () => {
   const { world, cluster, key: inShard } = withTwoShards();
   const whole = cluster.shardOf(inShard);
   const key = Array.from({ length: 2000 }, (_, at) => `key${at}`).find(
