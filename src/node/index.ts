@@ -30,6 +30,7 @@ export {
   CARRY_SENTINEL,
   CLOSING_NOTICE,
   isSentBack,
+  movedSlotOf,
 } from './routing/proxied.ts';
 export { ROUTING_RULES, SHARD_ROLE, type Routing, type RoutingRules } from './routing/routing.ts';
 export { clusterCursor, OTHER_EPOCH, readClusterCursor } from './commands/cluster-scan.ts';

@@ -2,6 +2,9 @@
  * Keeps requests in order across a split. Those that were still in flight or held for the whole
  * shard move to a queue of their own, a former shard. The parts wait until it is empty: otherwise a
  * request that a node has returned could be overtaken by a later one for the same key.
+ *
+ * The parts may get different primaries. The queue then goes to that of the part that a node has last
+ * named in `MOVED`, and so to each in turn.
  */
 import { containsSlots, SLOT_COUNT, type Shard, type SlotRange } from '../model/index.ts';
 
@@ -10,6 +13,8 @@ export class FormerShards {
   readonly #byNumber = new Map<number, Shard>();
   /** Those that still have requests. The others are kept for a request that a stalled link resends. */
   readonly open = new Set<number>();
+  /** By queue number: the slot of its last `MOVED`. */
+  readonly #movedSlots = new Map<number, number>();
 
   /** Returns the number of the new queue. */
   add(whole: Shard): number {
@@ -23,10 +28,27 @@ export class FormerShards {
     return this.#byNumber.get(number);
   }
 
+  /** Call when a queue's requests are held. Returns whether it is that of a former shard. */
+  reopen(number: number): boolean {
+    if (this.#byNumber.has(number)) this.open.add(number);
+    return this.#byNumber.has(number);
+  }
+
+  /** Call for the first request of a queue that a node returns. */
+  returned(number: number, movedSlot: number | undefined): void {
+    if (movedSlot !== undefined && this.#byNumber.has(number))
+      this.#movedSlots.set(number, movedSlot);
+  }
+
+  /** A slot of the part to which a former shard's queue goes. */
+  slotOf(number: number): number | undefined {
+    return this.#movedSlots.get(number) ?? this.get(number)?.slotFirst;
+  }
+
   /** Whether the queue of a shard, or of a former one, has to wait for an older queue. */
   blocks(number: number, slots: SlotRange): boolean {
     for (const older of this.open) {
-      if (number >= SLOT_COUNT && older >= number) return false;
+      if (number >= SLOT_COUNT && older >= number) continue;
       const whole = this.get(older);
       if (whole !== undefined && containsSlots(whole, slots)) return true;
     }

@@ -11,7 +11,7 @@
  * - A slow command delays only its own client: see `stalls.ts`.
  */
 import { splitsBetween, type MapNode, type NodeId, type Shard } from '../model/index.ts';
-import { CARRY_AGAIN, type Routing } from '../node/index.ts';
+import { CARRY_AGAIN, movedSlotOf, type Routing } from '../node/index.ts';
 import { encodeRequest } from '../base/resp/index.ts';
 import { FormerShards } from './former-shards.ts';
 import { backoffMs, HeldShard, type HoldCounts } from './held-shard.ts';
@@ -29,7 +29,7 @@ const LOST_AGAIN_US = 50_000;
 
 export interface KeySpaceHost {
   readonly runtime: ProxyRuntime;
-  readonly routing: Pick<Routing, 'map' | 'nodes'>;
+  readonly routing: Pick<Routing, 'map' | 'nodes' | 'shardBySlot'>;
   readonly busyNodes: { sinceBusyUs(node: NodeId | null | undefined): number };
   readonly counts: HoldCounts;
   readonly inFlight: InFlight;
@@ -113,9 +113,16 @@ export class KeySpace implements LinkOwner {
     return link;
   }
 
-  /** The slots of a shard or a former shard, and the id under which its primary is found. */
+  /** The slots of a shard or a former shard. */
   #shardOf(shard: number): Shard | undefined {
     return this.#formers.get(shard) ?? this.#host.routing.map.shards.at(shard);
+  }
+
+  /** The shard whose nodes get a queue's requests. */
+  #targetOf(shard: number): Shard | undefined {
+    const { map, shardBySlot } = this.#host.routing;
+    const slot = this.#formers.slotOf(shard);
+    return map.shards.at(slot === undefined ? shard : shardBySlot[slot]);
   }
 
   #isInUse(shard: number): boolean {
@@ -124,9 +131,10 @@ export class KeySpace implements LinkOwner {
 
   /** Gives the requests for a shard that has been split a queue of their own. */
   #retire(whole: Shard): void {
-    if (!this.#isInUse(whole.id)) return;
+    if (!this.#isInUse(whole.id) && !this.#stalls.has(whole.id)) return;
     const former = this.#formers.add(whole);
     for (const link of this.#links.values()) link.reassign(whole.id, former);
+    this.#stalls.reassign(whole.id, former);
     const held = this.#held.get(whole.id);
     this.#held.delete(whole.id);
     if (held !== undefined) this.#held.set(former, held);
@@ -231,22 +239,23 @@ export class KeySpace implements LinkOwner {
     this.#host.onWritten(link);
   }
 
-  onSentBack(link: UpstreamLink, returned: Request): void {
+  onSentBack(link: UpstreamLink, returned: Request, refusal: string): void {
     if (this.#stalls.keeps(link, returned)) return;
     const nowUs = this.#host.runtime.clock.monotonicUs();
     const sentUs = Math.max(returned.sinceUs, this.#resentUs.get(returned.shard) ?? 0);
     // Time behind long work at the node does not count: a handover may have waited for the same work.
     const wasBlocked = nowUs - sentUs > (this.#host.counts.holdMs() * 1000) / 3;
     const request = wasBlocked ? { ...returned, sinceUs: nowUs } : returned;
-    const held = this.#heldShard(request.shard);
+    const [held, target] = [this.#heldShard(request.shard), this.#targetOf(request.shard)];
     if (held.from === undefined) {
       const sinceUs = Math.max(request.sinceUs, this.#mapChangedUs);
       const waitedUs = request.effect === READS ? 0 : nowUs - sinceUs;
       held.againAtUs = nowUs + backoffMs(REFUSED_AGAIN_MS, waitedUs) * 1000;
+      this.#formers.returned(request.shard, movedSlotOf(refusal));
     }
     held.readsAgainAtUs = nowUs + REFUSED_AGAIN_MS * 1000;
     held.from = link;
-    this.#leaveOut(link, this.#shardOf(request.shard)?.id);
+    this.#leaveOut(link, target?.id);
     held.add(request, true);
   }
 
@@ -291,6 +300,8 @@ export class KeySpace implements LinkOwner {
       });
       this.#held.set(shard, held);
       this.#routes[shard] = undefined;
+      // Its `CARRY.AGAIN` covers its parts too, so they must have nothing in flight behind it.
+      if (this.#formers.reopen(shard)) this.#routes = [];
       this.#host.onHeld();
     }
     return held;
@@ -329,10 +340,10 @@ export class KeySpace implements LinkOwner {
   }
 
   #linkToShard(shard: number): UpstreamLink | undefined {
-    const { map, nodes } = this.#host.routing;
+    const { nodes } = this.#host.routing;
     const slots = this.#shardOf(shard);
     if (slots === undefined || this.#formers.blocks(shard, slots)) return undefined;
-    const current = map.shards.at(slots.id);
+    const current = this.#targetOf(shard);
     const replica = current && this.#host.replicas?.of(current);
     if (replica !== undefined) return this.#linkTo(replica);
     const primary = current?.primary;

@@ -113,6 +113,23 @@ export class Stalls {
     return isKept;
   }
 
+  /** Whether a detached connection has a request for the shard, or one waits for its end. */
+  has(shard: number): boolean {
+    return [...this.#detached].some(([link, { clients }]) => clients.has(shard) || link.has(shard));
+  }
+
+  /** Moves those requests to another queue. */
+  reassign(from: number, to: number): void {
+    for (const [link, { later, earlier, clients }] of this.#detached) {
+      link.reassign(from, to);
+      for (const list of [later, earlier])
+        for (const [at, it] of list.entries()) if (it.shard === from) list[at] = { ...it, shard: to };
+      const ofShard = clients.get(from);
+      if (ofShard !== undefined) clients.set(to, ofShard);
+      clients.delete(from);
+    }
+  }
+
   /** Closes the connections to all nodes but these. */
   keepNodes(living: ReadonlySet<string>, reason: string): void {
     for (const [bootId, spare] of [...this.#spares]) {

@@ -20,7 +20,13 @@ export const CARRY_SENTINEL = 'carry.sentinel';
 /** The shard is being handed over, or just was. */
 const AGAIN = 'TRYAGAIN the shard of this key is not served at the moment';
 
-const MOVED = /^MOVED \d+ \S+$/;
+const MOVED = /^MOVED (\d+) \S+$/;
+
+/** The slot that a `MOVED` error names; undefined for any other error. */
+export function movedSlotOf(error: string): number | undefined {
+  const slot = MOVED.exec(error)?.[1];
+  return slot === undefined ? undefined : Number(slot);
+}
 
 /**
  * Whether an error means that the request was not executed and must be retried. The match is
