@@ -49,6 +49,9 @@ export class MemoryClaim {
   #reservedBytes = 0;
   /** What other requests count as used while this one is suspended. */
   #bytesHeld = 0;
+  /** As of its last suspension: the account's `takenBytes`, and what each database could evict. */
+  #takenBytes = 0;
+  readonly #evictableBytes = new Map<Domain, number>();
 
   /** Starts a transaction or script, whose keys and needs are known only as it runs. */
   begin(domain: Domain): void {
@@ -167,6 +170,8 @@ export class MemoryClaim {
 
   /** Other requests count the unused reservation as used while this one is suspended. */
   setSuspended(isSuspended: boolean, node: { reservedBytes: number }): void {
+    if (isSuspended) this.#noteShards();
+    else this.#followShards();
     const account = this.#reservedIn;
     if (account === undefined) return;
     // What it has freed is withheld from them anyway.
@@ -176,6 +181,22 @@ export class MemoryClaim {
     this.#bytesHeld += change;
     account.top.reservedBytes += change;
     node.reservedBytes += change;
+  }
+
+  #noteShards(): void {
+    this.#takenBytes = (this.account ?? this.#reservedIn)?.takenBytes ?? 0;
+    for (const domain of this.account?.domains ?? [])
+      this.#evictableBytes.set(domain, domain.evictableBytes);
+  }
+
+  /** The node may have taken or handed over another shard of the namespace. That is not the request's doing. */
+  #followShards(): void {
+    const gainedBytes = ((this.account ?? this.#reservedIn)?.takenBytes ?? 0) - this.#takenBytes;
+    this.bytesAtStart += gainedBytes;
+    this.#reservedUpTo += gainedBytes;
+    for (const [domain, bytes] of this.#evictableBytes)
+      if (gainedBytes !== 0) domain.unpinnedBytes += domain.evictableBytes - bytes;
+    this.#evictableBytes.clear();
   }
 
   end(): void {
