@@ -148,6 +148,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - Dropping the watched keys of clients that disconnect together: about 0.5 ms for a thousand.
 - Looking up the IDs of \`CLIENT LIST\`: up to 300 ms for a million.
 - Parsing options, such as the \`WEIGHTS\` of \`ZUNION\` or the patterns of \`SORT\`: 1 to 2 ms for a thousand.
+- In a script that holds very many strings, the collector's step within \`cjson.decode\` or another library function: about 60 ms for 600,000. One JSON key with escapes, a format of \`string.format\` with negative integers, or \`tonumber\` with a base: 20 to 150 ms for each megabyte.
 - Starting a tenant's Lua interpreter: up to 15 ms. A node keeps up to about 100 of them, and a tenant's functions need one of their own. The first script on a node without the JIT warm-up: about 75 ms.
 - The JIT warm-up, in a node's first two seconds: up to 55 ms. Returning the memory of start-up, once a node is idle: four pauses of about 30 ms at most, or 60 ms after very large requests.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.

@@ -19,3 +19,4 @@ export { STACK_SLOTS_MAX } from './stack.ts';
 export { NUMBER_BYTES_MAX, putInteger } from './numbers.ts';
 export { Sandbox, type LuaLibrary } from './sandbox.ts';
 export { Instance, Module } from './web-assembly.ts';
+export { RandomSequence } from './libraries/random.ts';

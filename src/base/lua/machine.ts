@@ -128,20 +128,20 @@ export class LuaMachine extends LuaStack {
     return this.#scratch;
   }
 
-  /** @param upvalue a number that the function finds by `upvalue()` */
+  /** @param upvalue the stack index of a value that the function finds by `upvalue()` */
   pushFunction(call: LuaFunction, upvalue?: number): void {
     let pointer = this.#callablePointers.get(call);
     if (pointer === undefined) {
       pointer = this.#callables.add(call);
       this.#callablePointers.set(call, pointer);
     }
-    if (upvalue !== undefined) this.pushNumber(upvalue);
+    if (upvalue !== undefined) this.pushCopy(upvalue);
     this.lua.lua_pushcclosure(this.calls.state, pointer, upvalue === undefined ? 0 : 1);
   }
 
-  /** The running host function's upvalue. */
+  /** The slot of the running host function's upvalue. */
   upvalue(): number {
-    return this.heap.numberAt(this.heap.upvalueOf(this.calls.state));
+    return this.heap.upvalueOf(this.calls.state);
   }
 
   #closureOf(name: string): number {

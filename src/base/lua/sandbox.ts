@@ -4,7 +4,7 @@ import { chunkFunctions } from './libraries/chunks.ts';
 import { widenIntegers } from './libraries/integers.ts';
 import { jsonLibrary } from './libraries/json.ts';
 import { messagePackLibrary } from './libraries/message-pack.ts';
-import { randomLibrary } from './libraries/random.ts';
+import { randomLibrary, RandomSequence } from './libraries/random.ts';
 import { SharedTables } from './libraries/shared-tables.ts';
 import { structLibrary } from './libraries/struct.ts';
 import { LUA_TYPE, NO_SLOT } from './heap.ts';
@@ -50,13 +50,14 @@ export class Sandbox {
   constructor(
     limits: LuaLimits,
     libraries: (lua: LuaMachine) => Readonly<Record<string, LuaLibrary>>,
+    sequence = new RandomSequence(),
   ) {
     const lua = new LuaMachine(limits);
     this.lua = lua;
     const shared = new SharedTables(lua);
     this.#shared = shared;
     const json = jsonLibrary(lua, shared);
-    const random = randomLibrary(lua);
+    const random = randomLibrary(lua, sequence);
     this.#forget = [json.forget, random.forget];
     const own: Readonly<Record<string, LuaLibrary>> = {
       bit: bitLibrary(lua),

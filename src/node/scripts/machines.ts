@@ -5,7 +5,7 @@
  * make room. A suspended script keeps its machine, which is replaced if the tenant needs it meanwhile.
  */
 import type { FunctionLibrary } from '../../model/index.ts';
-import { Sandbox, type LuaLibrary } from '../../base/lua/index.ts';
+import { RandomSequence, Sandbox, type LuaLibrary, type LuaMachine } from '../../base/lua/index.ts';
 import { LibraryLoader, type LoadedLibrary } from './library-loader.ts';
 import { LongStart } from './long-start.ts';
 import { LuaToReply } from './lua-to-reply.ts';
@@ -49,6 +49,8 @@ export class Machines {
   readonly #node: ScriptsHost;
   /** By key, least recently used first. */
   readonly #byKey = new Map<number, Machine>();
+  /** By tenant. A new machine must not repeat the numbers of `math.random`. */
+  readonly #sequences = new Map<number, RandomSequence>();
   #latest: Machine | undefined;
   #bytes = 0;
 
@@ -75,6 +77,7 @@ export class Machines {
   giveBack(machine: Machine, isBroken = false): void {
     const { isSpent, memoryBytes } = machine.sandbox.lua;
     machine.isBusy = false;
+    machine.host.end();
     if (machine.countedBytes === 0) return this.#free(machine);
     if (isBroken || isSpent || memoryBytes > MACHINE_BYTES_KEPT) return this.discard(machine.key);
     this.#count(machine, memoryBytes);
@@ -96,6 +99,11 @@ export class Machines {
     this.#count(machine, 0);
     if (this.#latest === machine) this.#latest = undefined;
     if (!machine.isBusy) this.#free(machine);
+  }
+
+  forgetTenant(tenant: number): void {
+    this.discard(functionsKey(tenant));
+    this.#sequences.delete(tenant);
   }
 
   clear(): void {
@@ -133,12 +141,16 @@ export class Machines {
       onProgress: () => host.checkTime(),
     };
     let redis: LuaLibrary = {};
-    const sandbox = new Sandbox(limits, (lua) => ({
+    const tenant = Math.max(key, functionsKey(key));
+    const sequence = this.#sequences.get(tenant) ?? new RandomSequence();
+    this.#sequences.set(tenant, sequence);
+    const libraries = (lua: LuaMachine) => ({
       redis: (redis = redisLibrary(lua, host)),
       // Valkey's name for it.
       server: redis,
       os: systemLibrary(lua, host),
-    }));
+    });
+    const sandbox = new Sandbox(limits, libraries, sequence);
     const { lua } = sandbox;
     const names = { keys: lua.nameOf('KEYS'), argv: lua.nameOf('ARGV') };
     const [reply, loader] = [new LuaToReply(lua), new LibraryLoader(sandbox, redis)];

@@ -108,7 +108,7 @@ export class NodeHost implements ScriptHost {
   #wasRefused = false;
   /** The slot of the script's keys. */
   #slot: number | undefined;
-  /** False until the first script, so that setting up the machine is not timed. */
+  /** False between scripts: setting up the machine, or releasing code, has no time budget. */
   #isTimed = false;
   /** Time checks since the clock last advanced. */
   #frozenChecks = 0;
@@ -134,6 +134,10 @@ export class NodeHost implements ScriptHost {
     if (!atomic.isRunning) atomic.beginBudget(nowUs);
     this.#isTimed = true;
     this.#frozenChecks = 0;
+  }
+
+  end(): void {
+    this.#isTimed = false;
   }
 
   outOfMemory(call: Call): void {

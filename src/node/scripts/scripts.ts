@@ -172,7 +172,7 @@ export class Scripts {
   /** Releases the scripts and machines of a deleted tenant. */
   forgetTenant(tenant: number): void {
     this.#caches.drop(tenant);
-    this.#machines.discard(functionsKey(tenant));
+    this.#machines.forgetTenant(tenant);
   }
 
   /** Releases everything at shutdown. */

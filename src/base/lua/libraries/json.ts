@@ -49,17 +49,30 @@ export interface JsonLibrary {
 }
 
 export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary {
-  /** Settings of the shared instance, then of those that this script created with `new`. */
-  const all: JsonSettings[] = [{ ...DEFAULTS }];
-  let isChanged = false;
+  /** The settings of the shared instance. */
+  let common = DEFAULTS;
   const reader = new JsonReader(lua);
   const writer = new JsonWriter(lua, shared);
 
-  /** Passes a function the settings of its library instance. */
-  const withSettings =
-    (run: (settings: JsonSettings, count: number) => number): LuaFunction =>
-    (count) =>
-      run(all[lua.upvalue()], count);
+  const isCommon = (): boolean => lua.heap.typeAt(lua.upvalue()) === LUA_TYPE.nil;
+  /**
+   * The settings of the running function's instance. One from `new` can outlive its script, in a library's
+   * variable, so it keeps them in Lua's memory: as JSON, in a table that is its functions' upvalue.
+   */
+  const load = (): Readonly<JsonSettings> => {
+    if (isCommon()) return common;
+    lua.pushSlot(lua.heap.itemOf(lua.heap.objectAt(lua.upvalue()), 1));
+    const changed: unknown = JSON.parse(lua.text(-1));
+    lua.top = -2;
+    return Object.assign({ ...DEFAULTS }, changed);
+  };
+  const store = (settings: JsonSettings): void => {
+    if (isCommon()) return void (common = settings);
+    lua.pushSlot(lua.upvalue());
+    lua.pushText(JSON.stringify(settings));
+    lua.setItem(-2, 1);
+    lua.top = -2;
+  };
   const expectOne = (count: number): void => {
     if (count !== 1) lua.badArgument(1, 'expected 1 argument');
   };
@@ -101,24 +114,26 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
     lua.pushNumber(settings[name]);
   };
   /** A function that takes up to `arguments_` settings, and returns their values. */
-  const setter = (arguments_: number, set: (settings: JsonSettings) => void): LuaFunction =>
-    withSettings((settings, count) => {
+  const setter =
+    (arguments_: number, set: (settings: JsonSettings) => void): LuaFunction =>
+    (count) => {
       if (count > arguments_) lua.badArgument(arguments_ + 1, 'found too many arguments');
       lua.top = arguments_;
-      isChanged = true;
+      const settings = { ...load() };
       set(settings);
+      store(settings);
       return arguments_;
-    });
+    };
 
   const functions: Readonly<Record<string, LuaFunction>> = {
-    encode: withSettings((settings, count) => {
+    encode: (count) => {
       expectOne(count);
-      return writer.encode(settings);
-    }),
-    decode: withSettings((settings, count) => {
+      return writer.encode(load());
+    },
+    decode: (count) => {
       expectOne(count);
-      return reader.decode(settings);
-    }),
+      return reader.decode(load());
+    },
     encode_sparse_array: setter(3, (settings) => {
       setSwitch(settings, 'isSparseConverted', 1);
       setNumber(settings, 'sparseRatio', 2, [0, INT_MAX]);
@@ -135,14 +150,16 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
     decode_invalid_numbers: setter(1, (own) => setSwitch(own, 'areInvalidNumbersRead', 1)),
     new: () => {
       lua.charge();
-      isChanged = true;
-      all.push({ ...DEFAULTS });
-      push(all.length - 1);
+      lua.newTable(1);
+      lua.pushText('{}');
+      lua.setItem(-2, 1);
+      wrap();
       return 1;
     },
   };
-  /** @param settings an index into `all` */
-  const push = (settings: number): void => {
+  /** Replaces the settings on top, which are nil for the shared instance, with their instance. */
+  const wrap = (): void => {
+    const settings = lua.top;
     lua.newTable();
     for (const [name, call] of Object.entries(functions)) {
       lua.pushFunction(call, settings);
@@ -154,15 +171,14 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
     lua.setField(-2, '_NAME');
     lua.pushText('2.1.0');
     lua.setField(-2, '_VERSION');
+    lua.replace(settings);
   };
 
   return {
-    push: () => push(0),
-    forget: () => {
-      if (!isChanged) return;
-      isChanged = false;
-      all.length = 1;
-      Object.assign(all[0], DEFAULTS);
+    push: () => {
+      lua.pushNil();
+      wrap();
     },
+    forget: () => void (common = DEFAULTS),
   };
 }

@@ -100,9 +100,10 @@ export class PausingWork extends Continuations {
   returnBytes(out: OutputBuffer): number {
     const lua = this.#lua;
     if (out.length > PIECE_BYTES) return this.#returnLong(out);
-    lua.pushBytes(out.bytes, 0, out.length);
+    // Making a string may run the collector over a large table.
+    lua.long.pushBytes(out.bytes, 0, out.length);
     out.clear();
-    return 1;
+    return lua.calls.isSuspended ? lua.calls.continueWith(() => 1) : 1;
   }
 
   #returnLong(out: OutputBuffer): number {

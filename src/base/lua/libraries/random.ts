@@ -13,22 +13,28 @@ export interface RandomLibrary {
   forget(): void;
 }
 
-export function randomLibrary(lua: LuaMachine): RandomLibrary {
-  let state = SEED_TAIL;
-  /** The state before the script's first `randomseed`. */
-  let stateBefore: bigint | undefined;
-  const draw = (): number => {
-    state = BigInt.asUintN(48, state * FACTOR + SUMMAND);
-    return (Number(state >> 17n) % RANGE) / RANGE;
-  };
+export class RandomSequence {
+  #state: bigint;
+
+  constructor(seed = 0) {
+    this.#state = (BigInt.asUintN(32, BigInt(seed)) << 16n) | SEED_TAIL;
+  }
+
+  /** From 0 to below 1. */
+  draw(): number {
+    this.#state = BigInt.asUintN(48, this.#state * FACTOR + SUMMAND);
+    return (Number(this.#state >> 17n) % RANGE) / RANGE;
+  }
+}
+
+/** @param shared the sequence of scripts that set no seed */
+export function randomLibrary(lua: LuaMachine, shared: RandomSequence): RandomLibrary {
+  let sequence = shared;
   return {
-    forget: () => {
-      state = stateBefore ?? state;
-      stateBefore = undefined;
-    },
+    forget: () => void (sequence = shared),
     functions: {
       random: (count) => {
-        const share = draw();
+        const share = sequence.draw();
         if (count === 0) {
           lua.pushNumber(share);
           return 1;
@@ -41,9 +47,7 @@ export function randomLibrary(lua: LuaMachine): RandomLibrary {
         return 1;
       },
       randomseed: () => {
-        const seed = BigInt.asUintN(32, BigInt(lua.checkInt(1)));
-        stateBefore ??= state;
-        state = (seed << 16n) | SEED_TAIL;
+        sequence = new RandomSequence(lua.checkInt(1));
         return 0;
       },
     },
