@@ -73,6 +73,9 @@ export class Domain {
   /** The counts before the running slice of a request: see `node/exec/added-keys.ts`. */
   markedItems = 0;
   markedVolatileItems = 0;
+  /** What the earlier slices of a suspended request have added to them. Removals are negative. */
+  addedItems = 0;
+  addedVolatileItems = 0;
   hits = 0;
   misses = 0;
   expired = 0;
@@ -165,6 +168,15 @@ export class Domain {
   addCopyBytes(bytes: number): void {
     this.copyBytes = (this.copyBytes ?? 0) + bytes;
     this.account.addCopyBytes(bytes);
+  }
+
+  /** The key count for reports. Only a suspended request itself sees its changes. */
+  get reportedItems(): number {
+    return this.items - (this.isLocked ? this.addedItems : 0);
+  }
+
+  get reportedVolatileItems(): number {
+    return this.volatileItems - (this.isLocked ? this.addedVolatileItems : 0);
   }
 
   /** After a promotion, at least this much of what it could evict is still marked as copies. */

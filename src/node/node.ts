@@ -244,7 +244,11 @@ export class CacheNode implements NodeParts {
 
   #close(done: () => void): void {
     this.housekeeping.stop();
-    for (const session of this.sessions.values()) session.close();
+    for (const session of this.sessions.values()) {
+      // A long read is still answered.
+      if (session.blocked?.reason === 'steps') session.closeAfterReply();
+      else session.close();
+    }
     let isListening = true;
     this.#ports.close(() => (isListening = false));
     const { clock, timers } = this.runtime;

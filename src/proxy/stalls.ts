@@ -123,7 +123,8 @@ export class Stalls {
     for (const [link, { later, earlier, clients }] of this.#detached) {
       link.reassign(from, to);
       for (const list of [later, earlier])
-        for (const [at, it] of list.entries()) if (it.shard === from) list[at] = { ...it, shard: to };
+        for (const [at, it] of list.entries())
+          if (it.shard === from) list[at] = { ...it, shard: to };
       const ofShard = clients.get(from);
       if (ofShard !== undefined) clients.set(to, ofShard);
       clients.delete(from);

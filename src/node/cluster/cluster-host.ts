@@ -30,7 +30,9 @@ export interface ReplicatingNode {
   readonly suspensions: Pick<
     Suspensions,
     | 'isUsed'
+    | 'uses'
     | 'mayChange'
+    | 'keysAddedIn'
     | 'isHalfWritten'
     | 'domainsRead'
     | 'isRead'

@@ -50,22 +50,27 @@ export interface ShutdownHost {
   readonly savesData: boolean;
   /** Whether other nodes must, and can, copy its data first, as far as the node itself can tell. */
   mustStay(): boolean;
-  isHeldUp(): boolean;
+  isHeldUp(isCopying: boolean): boolean;
   awaitsFailover(): boolean;
   /** Asks the leader to move all copies off this node. */
   giveCopiesAway(): void;
 }
 
-/** Whether a shard that a replica could take over has a suspended write, or that replica is far behind. */
+/**
+ * Whether suspended work uses a shard that a replica could take over, or that replica is far behind.
+ *
+ * @param isCopying whether shards without a replica count too: their copies wait for the same work
+ */
 export function isHeldUp(
   replication: Pick<Replication, 'shards' | 'sources'>,
-  suspensions: { mayChange(shard: ShardId): boolean },
+  suspensions: { uses(shard: ShardId): boolean },
+  isCopying: boolean,
 ): boolean {
   return [...replication.shards].some(
     (held) =>
       held.role === 'primary' &&
-      held.goodReplicas > 0 &&
-      (suspensions.mayChange(held.id) || replication.sources.isReplicaCatchingUp(held)),
+      (isCopying || held.goodReplicas > 0) &&
+      (suspensions.uses(held.id) || replication.sources.isReplicaCatchingUp(held)),
   );
 }
 
@@ -178,7 +183,7 @@ export class GracefulShutdown {
   }
 
   #isHeldUp(): boolean {
-    const isNow = this.#host.isHeldUp();
+    const isNow = this.#host.isHeldUp(this.#phase === 'copying');
     if (isNow || this.#ticksSinceHeldUp > 0) this.#ticksSinceHeldUp++;
     return isNow && this.#ticksSinceHeldUp <= HELD_UP_TICKS;
   }
@@ -214,7 +219,7 @@ export class GracefulShutdown {
       host.giveCopiesAway();
     }
     if (!this.#mustStay()) this.#stay(STAY_MS);
-    else if (this.#copyTicksLeft-- <= 0) this.#part();
+    else if (!this.#isHeldUp() && this.#copyTicksLeft-- <= 0) this.#part();
     else this.#timer = host.timers.after(TICK_MS, () => this.#stayOnceCopied());
   }
 

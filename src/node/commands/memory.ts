@@ -44,8 +44,7 @@ function usage(call: Call): void {
 
 function stats(call: Call, node: NodeParts): void {
   const report = call.engine.report();
-  const { session, domain } = call;
-  const items = domain.items - node.suspensions.keysAddedTo(session, domain).items;
+  const items = call.domain.reportedItems;
   const peak = Math.max(node.stats.memoryPeakBytes, report.usedBytes);
   const integers: Array<[string, number]> = [
     ['peak.allocated', peak],

@@ -1,9 +1,5 @@
-/** How a suspended request has changed its namespace's key counts, so that `INFO` can leave that out. */
+/** How a suspended request has changed its namespace's key counts, so that reports can leave that out. */
 import type { Domain } from '../../engine/index.ts';
-
-export type KeyCounts = Pick<Domain, 'items' | 'volatileItems'>;
-
-export const NO_KEYS: KeyCounts = { items: 0, volatileItems: 0 };
 
 /** Call before each slice of a request that may be suspended. */
 export function markKeyCounts(domain: Domain): void {
@@ -18,13 +14,15 @@ function mark(domain: Domain): void {
   domain.markedVolatileItems = domain.volatileItems;
 }
 
-/** Adds the changes since the mark. Removals are negative. */
-export function countAddedKeys({ account }: Domain, added: Map<Domain, KeyCounts>): void {
+/** Adds the changes since the mark. */
+export function countAddedKeys({ account }: Domain): void {
   for (const domain of account.domains) {
-    const { items, volatileItems } = added.get(domain) ?? NO_KEYS;
-    added.set(domain, {
-      items: items + domain.items - domain.markedItems,
-      volatileItems: volatileItems + domain.volatileItems - domain.markedVolatileItems,
-    });
+    domain.addedItems += domain.items - domain.markedItems;
+    domain.addedVolatileItems += domain.volatileItems - domain.markedVolatileItems;
   }
+}
+
+/** Call after the last slice. */
+export function forgetAddedKeys({ account }: Domain): void {
+  for (const domain of account.domains) domain.addedItems = domain.addedVolatileItems = 0;
 }

@@ -7,7 +7,7 @@ import type { Domain, DomainAccount } from '../../engine/index.ts';
 import { giveBytes, invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { RequestArguments } from '../request/request.ts';
-import { countAddedKeys, markKeyCounts, type KeyCounts } from './added-keys.ts';
+import { countAddedKeys, forgetAddedKeys, markKeyCounts } from './added-keys.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
@@ -36,8 +36,6 @@ export class SuspendedWork {
   isAbandoned = false;
   /** The duration of its slices so far. */
   tookUs: number;
-  /** By database, until its last slice. */
-  readonly addedKeys = new Map<Domain, KeyCounts>();
   readonly #node: WorkHost;
   /** The output to which the work writes. */
   readonly #target: OutputBuffer;
@@ -143,7 +141,7 @@ export class SuspendedWork {
       leaveClient();
       this.tookUs += node.runtime.clock.monotonicUs() - startUs;
       this.#holdOutput(replyStart, true);
-      if (isDone) return this.addedKeys.clear();
+      if (isDone) return forgetAddedKeys(this.domain);
     }
   }
 
@@ -158,7 +156,7 @@ export class SuspendedWork {
     const { engine } = this.#node;
     this.hasWritten = this.atomic.budget.hasWritten && !this.atomic.isPublishing;
     this.atomic.pause();
-    countAddedKeys(this.domain, this.addedKeys);
+    countAddedKeys(this.domain);
     this.#freedBytes += bytesBefore - this.domain.account.ownBytes;
     engine.allocator.withhold(this.domain, this.hasWritten ? Math.max(0, this.#freedBytes) : 0);
   }

@@ -6,7 +6,8 @@
  *
  * - **Requests** that use the namespace's keys are blocked, and resume in order. Clients blocked on
  *   its keys are served at the end, also under the lock if they are many. None times out before that.
- * - **`INFO`** is answered, with the key counts from before it: see `added-keys.ts`. It waits after a `SWAPDB`.
+ * - **`INFO`, metrics and heartbeats** have the key counts from before it: see `added-keys.ts`. `INFO` waits
+ *   after a `SWAPDB`.
  * - **Expiry and eviction** skip its domains (`Domain.isLocked`), and catch up at the end: see
  *   `late-expiry.ts`. A write that would evict from them borrows from the headroom instead, and the lock
  *   is held until that is repaid. One that cannot may wait: see `locked-memory.ts`.
@@ -37,7 +38,6 @@ import type { Domain } from '../../engine/index.ts';
 import type { OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
 import type { NamespaceState } from '../tenants/tenants.ts';
-import { NO_KEYS, type KeyCounts } from './added-keys.ts';
 import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import { channelUseOf, ChannelWaits, type ChannelUse } from './channel-waits.ts';
@@ -109,7 +109,7 @@ export class Suspensions {
       () => this.#resumeBlocked(),
       (keyspace) => this.#wake(this.#locks.get(keyspace)),
     );
-    const isUsed = (shard: ShardId): boolean => this.#using(shard).length > 0;
+    const isUsed = (shard: ShardId): boolean => this.uses(shard);
     this.handovers = new Handovers(node, isUsed, () => this.#resumeBlocked());
   }
 
@@ -119,8 +119,10 @@ export class Suspensions {
    * @param slot the slot of its keys; undefined: it may use any that this node serves
    */
   allows(session: Session, slot: number | undefined): boolean {
-    const { cluster, proxyHook, databases } = this.#node;
-    if (proxyHook !== undefined || this.#whenStopped !== undefined) return false;
+    const { atomic, cluster, proxyHook, databases } = this.#node;
+    // A proxy suspends only Lua code: the libraries that it checks.
+    if (proxyHook !== undefined && atomic.running === undefined) return false;
+    if (this.#whenStopped !== undefined) return false;
     if (this.#locks.has(databases.of(session))) return false;
     if (cluster === undefined) return true;
     return (
@@ -394,12 +396,12 @@ export class Suspensions {
     return this.#locks.get(this.#node.databases.of(session))?.isExclusive === true;
   }
 
-  /** What suspended work has added to one of the client's databases so far. It sees its own changes. */
-  keysAddedTo(session: Session, domain: Domain): KeyCounts {
-    if (!domain.isLocked) return NO_KEYS;
-    return (
-      this.#locks.get(this.#node.databases.of(session))?.work?.addedKeys.get(domain) ?? NO_KEYS
-    );
+  /** The keys that suspended work has added to the shard so far, unless it may use other slots too. */
+  keysAddedIn(shard: ShardId): number {
+    if (!this.isUsed) return 0;
+    const own = this.#using(shard).filter(({ work }) => work?.onlySlot !== undefined);
+    const domains = own.flatMap(({ keyspace }) => [...keyspace.values()]);
+    return domains.reduce((sum, { addedItems }) => sum + addedItems, 0);
   }
 
   /** Whether a disconnected client's work still needs its session. It is then forgotten later. */
@@ -463,6 +465,10 @@ export class Suspensions {
 
   #readers(shard: ShardId): Lock[] {
     return this.#using(shard).filter(({ work }) => work?.isOnReplica === true);
+  }
+
+  uses(shard: ShardId): boolean {
+    return this.#using(shard).length > 0;
   }
 
   mayChange(shard: ShardId): boolean {

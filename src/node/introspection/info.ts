@@ -406,11 +406,10 @@ function keyspace(node: NodeParts, session: Session): readonly Field[] {
   if (!hasRightTo(node.table, session, DBSIZE)) return [];
   return [...node.databases.of(session)]
     .map(([number, domain]) => {
-      const added = node.suspensions.keysAddedTo(session, domain);
-      const items = domain.items - added.items;
-      const shown = node.cluster?.itemsShownTo(session, domain) ?? domain.items;
-      const keys = session.isToReplica ? shown : shown - added.items;
-      const expires = Math.round(((domain.volatileItems - added.volatileItems) * keys) / items);
+      const { items, reportedItems, reportedVolatileItems } = domain;
+      const shown = node.cluster?.itemsShownTo(session, domain) ?? items;
+      const keys = session.isToReplica ? shown : shown - (items - reportedItems);
+      const expires = Math.round((reportedVolatileItems * keys) / reportedItems);
       return { number, domain, keys, expires };
     })
     .filter(({ keys }) => keys > 0)

@@ -139,6 +139,6 @@ export function standaloneCounts({
 
 function itemsOf(domains: Iterable<Domain>): number {
   let items = 0;
-  for (const domain of domains) items += domain.items;
+  for (const domain of domains) items += domain.reportedItems;
   return items;
 }

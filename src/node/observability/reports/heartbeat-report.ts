@@ -1,4 +1,5 @@
 /** Collects the contents of a heartbeat from the parts of the node. */
+import type { Domain } from '../../../engine/index.ts';
 import { hasFeature } from '../../../model/index.ts';
 import type { Runtime } from '../../../base/runtime/index.ts';
 import type { ProcessFacts } from '../../process-facts.ts';
@@ -13,7 +14,8 @@ import type { SlowLog } from '../slow-log.ts';
 import { UsageReports } from './usage-reports.ts';
 
 export interface ReportingParts extends ReportedParts {
-  readonly node: MeasuredNode &
+  readonly node: ReportedParts['node'] &
+    MeasuredNode &
     Parameters<typeof memoryOf>[0] & {
       readonly processFacts: () => ProcessFacts;
       readonly slowLog: Pick<SlowLog, 'takeDurations'>;
@@ -34,7 +36,9 @@ export class HeartbeatReport {
     this.#parts = parts;
     this.#shards = new ShardReports(parts);
     this.#processor = new CpuTimes(tenants.active, node.processFacts);
-    this.#usage = new UsageReports(tenants, (domain) => sizes.itemsLed(domain), this.#processor);
+    const itemsLed = (domain: Domain): number =>
+      Math.max(0, sizes.itemsLed(domain) - (domain.items - domain.reportedItems));
+    this.#usage = new UsageReports(tenants, itemsLed, this.#processor);
     this.#measures = new OwnMeasures(node);
   }
 

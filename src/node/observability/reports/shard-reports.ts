@@ -20,6 +20,7 @@ export type ShardProgress = Pick<
 >;
 
 export interface ReportedParts {
+  readonly node: { readonly suspensions: { keysAddedIn(shard: ShardId): number } };
   readonly routing: Routing;
   readonly states: {
     readonly replication: Replication;
@@ -43,7 +44,7 @@ export class ShardReports {
   }
 
   next(nowUs: number): ShardReport[] {
-    const { routing, states, freezes, sizes } = this.#parts;
+    const { node, routing, states, freezes, sizes } = this.#parts;
     const reports: ShardReport[] = [];
     for (const shard of routing.map.shards) {
       const role = roleOf(shard, routing.self);
@@ -64,7 +65,7 @@ export class ShardReports {
         copyTotalBytes: progress.copyTotalBytes,
         bytesAWrite: progress.bytesAWrite,
         bytes: sizes.bytes(shard.id),
-        items: sizes.items(shard.id),
+        items: Math.max(0, sizes.items(shard.id) - node.suspensions.keysAddedIn(shard.id)),
         opsPerSecond: this.#rates.sample(shard.id, routing.operations[shard.id], nowUs),
         // A primary counts from when it became one.
         writesPerSecond: Math.max(0, this.#writeRates.sample(shard.id, writes, nowUs)),

@@ -204,7 +204,7 @@ test("another tenant's scripts do not prolong the hold of a shard that is split 
 });
 
 const SPLIT_CASES = ['its own', "another client's"].flatMap((whose) =>
-  [['upper'], ['lower'], ['upper', 'lower']].map((moved) => ({ whose, moved })),
+  ([['upper'], ['lower'], ['upper', 'lower']] as const).map((moved) => ({ whose, moved })),
 );
 
 test.each(SPLIT_CASES)(
@@ -236,7 +236,9 @@ test.each(SPLIT_CASES)(
       cluster.untilFailover(keys[half]);
     }
     expect(client.replies).toEqual([]);
-    cluster.until(() => client.replies.length === requests.length || client.replies.includes('closed'));
+    cluster.until(
+      () => client.replies.length === requests.length || client.replies.includes('closed'),
+    );
     expect(client.replies.slice(-6)).toEqual(['1', '1', '2', '2', '3', '3']);
   },
 );

@@ -1,0 +1,37 @@
+/** Checking a library delays no other tenant, at a node or at a proxy. */
+import { expect, test } from 'vitest';
+import {
+  FIRST,
+  spin,
+  WAIT_MS_MAX,
+  World,
+} from '../../../../../test/harness/simulated/suspended-work.ts';
+
+const load = (name: string) => [
+  'FUNCTION',
+  'LOAD',
+  `#!lua name=${name}\n${spin(200)} redis.register_function('${name}', function() return 7 end)`,
+];
+
+test.each(['a node', 'a proxy'])('three clients load slow libraries at %s', (place) => {
+  const world = new World();
+  const { cluster } = world;
+  const host = place === 'a proxy' ? 'x1' : world.primary;
+  const other = world.connect('other', host);
+  const clients = ['a', 'b', 'c'].map((name) => ({ name, client: world.connect('slow', host) }));
+  for (const { name, client } of clients)
+    client.send(['INCR', `${FIRST}${name}`], load(name), ['INCR', `${FIRST}${name}`]);
+  const waitsMs = Array.from({ length: 60 }, () => {
+    cluster.run(10);
+    other.send(['INCR', FIRST]);
+    const ms = cluster.until(() => other.replies.length > 0);
+    other.replies.length = 0;
+    return ms;
+  });
+  expect(Math.max(...waitsMs)).toBeLessThan(2 * WAIT_MS_MAX);
+  cluster.until(() => clients.every(({ client }) => client.replies.length === 3));
+  for (const { name, client } of clients) {
+    expect(client.replies.splice(0)).toEqual(['1', name, '2']);
+    expect(world.ask(client, ['FCALL', name, '1', FIRST])).toBe('7');
+  }
+});
