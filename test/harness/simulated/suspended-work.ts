@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import type { Runtime } from '../../../src/base/runtime/index.ts';
+import { METADATA_KEYS } from '../../../src/model/index.ts';
 import { CacheNode, type NodeOptions } from '../../../src/node/index.ts';
 import { digestShards, shardsBySlot } from '../../../src/node/replication/index.ts';
 import { SCRIPT_STEPS_A_MS, withScriptTime } from '../../../src/sim/kernel/script-time.ts';
@@ -44,6 +45,19 @@ export const withMemory = (options: NodeOptions): NodeOptions => ({
 export const isApplying = ({ cluster }: CacheNode): boolean =>
   [...(cluster?.replication.shards ?? [])].some((held) => held.isHalfApplied());
 
+const NUMBERS_RESERVED = TENANTS.length + 1;
+
+/** Otherwise a new namespace would get a tenant's number, and nodes would not know a deleted one as such. */
+function reserveNumbers(cluster: ScriptedCluster): void {
+  const key = METADATA_KEYS.counters;
+  cluster.atLeader(({ state, store }) => {
+    const counters = { ...state.counters, tenant: NUMBERS_RESERVED, namespace: NUMBERS_RESERVED };
+    const changes = [{ kind: 'put', key, value: JSON.stringify(counters) } as const];
+    store.commit({ compares: [state.unchanged(key)], changes }, 2000, () => {});
+  });
+  cluster.until(() => cluster.leadingPeer.state.counters.namespace === NUMBERS_RESERVED);
+}
+
 export class World {
   readonly cluster: ScriptedCluster;
   readonly primary: string;
@@ -81,7 +95,9 @@ export class World {
         ({ name, number: at + 1, promised: 'default', settings: {}, ...tenant }) as const,
     );
     cluster.atLeader((peer) => createTenants(peer, accounts));
-    cluster.run(300);
+    cluster.run(100);
+    reserveNumbers(cluster);
+    cluster.run(200);
     this.cluster = cluster;
     this.primary = cluster.nodeOf(FIRST);
   }

@@ -111,8 +111,7 @@ test("MEMORY STATS does not count a script's keys before its end", () => {
 
 test("a proxy's load before a call that has no place delays no other client", () => {
   const world = new World();
-  // The first namespaces would get the numbers of the tenants.
-  const siblings = ['a', 'b', 'c', 'd'].map((name) => siblingOf(world, name)).slice(2);
+  const siblings = ['a', 'b'].map((name) => siblingOf(world, name));
   const [caller, reader] = [world.connect('slow', 'x1'), world.connect('slow', 'x1')];
   const sha = world.ask(caller, ['SCRIPT', 'LOAD', `return 1 --${'x'.repeat(40_000)}`]);
   for (const client of siblings)
