@@ -26,7 +26,7 @@ export class FillCoordinator {
       turn.afterReplies(() => {
         if (session.closed) return;
         if (session.blocked?.reason === 'fill-lease') session.resume('fill-lease');
-        else session.push((out) => writeNotice(out, key));
+        else if (session.version === 3) session.push((out) => writeNotice(out, key));
       });
     });
   }

@@ -188,3 +188,16 @@ describe('fill leases', () => {
     expect(ask('LEASE.GET', 'k')).toContain('miss-won');
   });
 });
+
+test.each([2, 3])(
+  'a client whose WAIT has timed out gets a notice only in RESP3: %d',
+  (version) => {
+    const world = new NodeWorld();
+    const [holder, waiter] = [world.connect('node'), world.connect('node')];
+    holder.ask(['LEASE.GET', 'key']);
+    waiter.ask(['HELLO', `${version}`]);
+    expect(waiter.ask(['LEASE.GET', 'key', 'WAIT', '5'])).toContain('miss-wait');
+    holder.ask(['SET', 'key', 'value']);
+    expect(waiter.take()).toBe(version === 2 ? '' : '>2\r\n$5\r\nlease\r\n$3\r\nkey\r\n');
+  },
+);

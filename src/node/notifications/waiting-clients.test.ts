@@ -53,6 +53,17 @@ test('a woken client gets its reply before the invalidation of that reply', () =
   expect(reader.replies.slice(-3)).toEqual(['other', 'invalidate,s', 'PONG']);
 });
 
+test('a woken client gets its reply before the invalidation of a key that is too long to track', () => {
+  const world = new NodeWorld();
+  const [reader, key] = [world.connect('node'), 's'.repeat(5000)];
+  reader.ask(['HELLO', '3'], ['CLIENT', 'TRACKING', 'ON']);
+  reader.ask(['XREAD', 'BLOCK', '0', 'STREAMS', key, '$']);
+  reader.replies.length = 0;
+  world.send(['XADD', key, '1-1', 'f', 'v']);
+  world.run(20);
+  expect(reader.replies.slice(-2)).toEqual(['other', `invalidate,${key}`]);
+});
+
 test.each([
   ['WAIT', ['WAIT', '5', '0']],
   ['BLPOP', ['BLPOP', 'queue', '0']],

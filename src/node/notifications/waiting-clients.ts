@@ -489,6 +489,8 @@ export class WaitingClients {
       if (atomic.isRunning) atOnce(andThen(atomic.end(call)));
       atomic.memory.commandEnded(false);
       if (taken === false) return false;
+      // The table may drop a key at once, and invalidate it.
+      if (session.isTracking) session.beginReply();
       admission.complete(call, command, 0);
     } else if (!call.failed) {
       // Admission has blocked it for another reason.
