@@ -24,6 +24,7 @@ export interface SessionHost extends StateHost {
     lingers(session: Session): void;
     left(session: Session, error: SystemError | undefined): void;
   };
+  readonly suspensions: { readonly departed: { add(session: Session): void } };
   readonly longReads: { drained(session: Session): void };
   readonly proxyHook: { answersWriter(session: Session): void } | undefined;
   readonly blocked: BlockedClients<Session>;

@@ -28,7 +28,8 @@
  * - **A demotion or a fence** cannot wait, and there is no rollback. The work first runs to its end
  *   without a pause. If the node crashes instead, replicas have none of it.
  * - **Deleting the namespace** aborts the work, and discards its changes.
- * - **Its client may vanish.** The work goes on, and the session is released afterwards.
+ * - **Its client may vanish.** The work goes on, and the session is released afterwards. For the rest of
+ *   its pipeline, see `departed-clients.ts`.
  * - **`SCRIPT KILL`** aborts it if it has not written.
  *
  * A standalone node has one namespace.
@@ -42,6 +43,7 @@ import type { AtomicExecution } from './atomic-execution.ts';
 import type { Call } from './call.ts';
 import { channelUseOf, ChannelWaits, type ChannelUse } from './channel-waits.ts';
 import type { Command } from './command.ts';
+import { DepartedClients } from './departed-clients.ts';
 import { FollowersTurns, type Keyspace } from './followers-turns.ts';
 import { Handovers } from './handovers.ts';
 import { expireLate } from './late-expiry.ts';
@@ -85,10 +87,11 @@ interface Lock {
 }
 
 export class Suspensions {
-  /** Whether any namespace is locked, or leaves its turn to followers, a handover or a large write. */
+  /** Whether any namespace is locked, or leaves its turn to followers, a handover or another client. */
   isUsed = false;
   readonly followers: FollowersTurns;
   readonly handovers: Handovers;
+  readonly departed: DepartedClients;
   readonly memory: LockedMemory;
   readonly #node: WorkHost;
   readonly #channelWaits = new ChannelWaits();
@@ -103,6 +106,7 @@ export class Suspensions {
   constructor(node: WorkHost) {
     this.#node = node;
     this.followers = new FollowersTurns(node, () => this.#resumeBlocked());
+    this.departed = new DepartedClients(node, () => this.#resumeBlocked());
     this.memory = new LockedMemory(
       node,
       this.#locks,
@@ -257,7 +261,7 @@ export class Suspensions {
     }
     if (released !== undefined) memory.released(released);
     const turns = followers.size + handovers.size + memory.turnsDue + this.#channelWaits.size;
-    this.isUsed = this.#locks.size + turns > 0;
+    this.isUsed = this.#locks.size + turns + this.departed.size > 0;
     if (!this.isUsed) memory.clear();
   }
 
@@ -316,6 +320,7 @@ export class Suspensions {
     const isLocked = needsLock && this.locks(session);
     const hasNoPlace = needsLock && !isLocked && this.#hasNoPlace(session, command, hasWaited);
     const isOwnWait =
+      this.departed.holdsBack(session, command) ||
       mayDisturb ||
       isHeldBack ||
       isLocked ||
