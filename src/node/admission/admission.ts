@@ -82,9 +82,9 @@ export class Admission {
     if (!way.isAtomic && this.#isBlocked(call, command)) return false;
     if (way.isRouted && !(proxyHook?.isTurnOf(call, command) ?? router.isHere(call, command)))
       return false;
-    if (command.isOnAllKeys && session.isToReplica) {
-      if (!router.hasWholeCopies(call, command)) return false;
-      // From now on no replica of the namespace may change under this transaction or script.
+    if (command.isOnAllKeys) {
+      if (session.isToReplica && !router.hasWholeCopies(call, command)) return false;
+      // From now on no shard of the namespace may change, or change hands, under this transaction or script.
       if (way.isAtomic && call.domain.slot < 0) atomic.slot = undefined;
     }
     if (isGuarded && !limits.allowsRequest(call, command, rules, way)) return false;

@@ -126,6 +126,9 @@ export class ShardSizes implements RecordObserver {
     const elementBytes = arena.isCollection(ref) ? arena.partBytes(ref) : 0;
     this.#add(domain, from, -1, -bytes, -elementBytes);
     this.#add(domain, to, 1, bytes, elementBytes);
+    // A new part counts as copies until `lead` has its map.
+    const [wasLed, isLed] = [this.#isLed[from], this.#isLed[to]];
+    if (wasLed ? !isLed : isLed) domain.account.addTakenBytes(isLed ? bytes : -bytes);
     if (!arena.hasDeadline(ref)) return;
     this.#addVolatile(domain, from, -bytes);
     this.#addVolatile(domain, to, bytes);

@@ -38,6 +38,11 @@ export function shownOnly(call: Call, node: NodeParts): KeyFilter | undefined {
   const { routing } = cluster;
   const { domain } = call;
   if (seesAllKeys(call, node)) return seenBy(call, () => true);
+  // A read of one slot outlasts a promotion, so its answer is fixed now.
+  if (domain.slot >= 0) {
+    const isShown = routing.isShownTo(call.session, domain.slot);
+    return seenBy(call, () => isShown);
+  }
   return seenBy(call, (octets, start, end) =>
     routing.isShownTo(call.session, slotIn(domain, octets, start, end)),
   );

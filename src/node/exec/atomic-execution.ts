@@ -54,7 +54,7 @@ export class AtomicExecution {
   running: 'script' | 'function' | undefined;
   /** In a cluster, the slot of its keys; undefined: it may use any. */
   slot: number | undefined;
-  /** The slot by which a transaction was routed; negative if it has no keys. */
+  /** The slot by which a transaction or script was routed; negative if it has no keys. */
   routedSlot = -1;
   /** Whether its shard has the replicas that its writes need; undefined until that is checked, once. */
   hasReplicas: boolean | undefined;

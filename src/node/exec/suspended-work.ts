@@ -58,7 +58,7 @@ export class SuspendedWork {
     this.command = command;
     this.atomic = atomic;
     this.tookUs = atomic.budget.sliceUs;
-    const routedSlot = slot ?? (command.isExec ? atomic.routedSlot : -1);
+    const routedSlot = slot ?? (command.isExec || command.isScript ? atomic.routedSlot : -1);
     this.isOnReplica =
       routedSlot < 0 ? session.isToReplica : node.cluster?.routing.isReplicaOf(routedSlot) === true;
     this.#hasOneSlot =

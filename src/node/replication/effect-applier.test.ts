@@ -235,6 +235,7 @@ test('a resync ignores stale bytes in its pooled buffer', () => {
   const deferred: Array<() => void> = [];
   const resync = new Resync(held, {
     isRead: () => false,
+    finishReads: () => {},
     runtime: {
       clock: { monotonicUs: () => 0, wallUs: () => NOW_MS * 1000 },
       timers: { after: () => ({ cancel() {} }), defer: (run) => void deferred.push(run) },
@@ -276,6 +277,7 @@ test.each([
     },
     isBuffered: true,
     isRead: () => false,
+    finishReads: () => {},
     apply: (effects, start, end) => applier.apply(held, effects, start, end, true),
     prune: (done) => done(),
     onEnd() {},

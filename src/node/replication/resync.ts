@@ -36,6 +36,8 @@ export interface ResyncHost {
   readonly isBuffered: boolean;
   /** Whether suspended work reads the shard. */
   isRead(): boolean;
+  /** Runs that work to its end, now. */
+  finishReads(): void;
   apply(effects: Uint8Array, start: number, end: number): void;
   /** Removes the old records that the sync has not replaced. */
   prune(done: () => void): void;
@@ -129,6 +131,7 @@ export class Resync {
     const { engine } = spaces;
     const usedBytes = engine.arena.bytesLive + engine.tables.bytesOfOthers;
     if (this.#committed === 0 && usedBytes <= engine.memoryBytes * ATOMIC_SHARE) return;
+    if (this.#committed === 0) this.#host.finishReads();
     if (this.#committed === 0 && this.#finished > 0) {
       const message = 'not enough memory to buffer a full sync: keys are replaced one by one';
       runtime.log.write('warn', message, { shard: this.#held.id });

@@ -194,6 +194,7 @@ export class ShardData {
       runtime,
       spaces,
       isBuffered: this.#host.rules.buffersSync(),
+      finishReads: () => readers?.finishReads([held.id]),
       isRead: () => readers?.isRead(held.id) === true,
       apply: (effects, start, end) => {
         this.beginBatch();

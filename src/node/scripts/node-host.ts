@@ -77,6 +77,7 @@ export function beginScript(
   mayWrite: boolean,
 ): void {
   atomic.slot = slot;
+  atomic.routedSlot = slot ?? -1;
   atomic.hasReplicas = slot === undefined ? undefined : true;
   if (mayWrite) atomic.memory.repay(call);
   atomic.begin(true, mayWrite);
