@@ -7,14 +7,15 @@
  * named in `MOVED`, and so to each in turn.
  */
 import { containsSlots, SLOT_COUNT, type Shard, type SlotRange } from '../model/index.ts';
+import type { Request } from './request.ts';
 
 export class FormerShards {
   /** By queue number, oldest first. The numbers are above all shard ids. */
   readonly #byNumber = new Map<number, Shard>();
   /** Those that still have requests. The others are kept for a request that a stalled link resends. */
   readonly open = new Set<number>();
-  /** By queue number: the slot of its last `MOVED`. */
-  readonly #movedSlots = new Map<number, number>();
+  /** By queue number: its last `MOVED`, and the request that got it. */
+  readonly #moves = new Map<number, { slot: number; receiver: object; number: number }>();
 
   /** Returns the number of the new queue. */
   add(whole: Shard): number {
@@ -34,24 +35,24 @@ export class FormerShards {
     return this.#byNumber.has(number);
   }
 
-  /** Call for the first request of a queue that a node returns. */
-  returned(number: number, movedSlot: number | undefined): void {
-    if (movedSlot !== undefined && this.#byNumber.has(number))
-      this.#movedSlots.set(number, movedSlot);
+  /** Call for the first request that a node returns with `MOVED`. Returns the slot of its last one, if any. */
+  moved({ shard, receiver, number }: Request, slot: number): number | undefined {
+    const last = this.#moves.get(shard);
+    if (this.#byNumber.has(shard)) this.#moves.set(shard, { slot, receiver, number });
+    return last?.receiver === receiver && last.number === number ? last.slot : undefined;
   }
 
   /** A slot of the part to which a former shard's queue goes. */
   slotOf(number: number): number | undefined {
-    return this.#movedSlots.get(number) ?? this.get(number)?.slotFirst;
+    return this.#moves.get(number)?.slot ?? this.get(number)?.slotFirst;
   }
 
-  /** Whether the queue of a shard, or of a former one, has to wait for an older queue. */
-  blocks(number: number, slots: SlotRange): boolean {
-    for (const older of this.open) {
-      if (number >= SLOT_COUNT && older >= number) continue;
+  /** The older queues for which that of a shard, or of a former one, has to wait. */
+  before(number: number, slots: SlotRange): number[] {
+    return [...this.open].filter((older) => {
       const whole = this.get(older);
-      if (whole !== undefined && containsSlots(whole, slots)) return true;
-    }
-    return false;
+      const isOlder = number < SLOT_COUNT || older < number;
+      return isOlder && whole !== undefined && containsSlots(whole, slots);
+    });
   }
 }

@@ -62,7 +62,7 @@ export class HoldCounts {
 
 export class HeldShard {
   readonly #counts: HoldCounts;
-  readonly #sinceBusyUs: () => number;
+  readonly sinceBusyUs: () => number;
   /** Requests that were sent and returned, in order. They precede the others. */
   readonly #sentBack: Request[] = [];
   readonly #others: Request[] = [];
@@ -80,7 +80,7 @@ export class HeldShard {
    *   these must follow, may wait for its work, or for that of the node of `from`.
    */
   constructor(counts: HoldCounts, sinceBusyUs: () => number) {
-    this.#sinceBusyUs = sinceBusyUs;
+    this.sinceBusyUs = sinceBusyUs;
     this.#counts = counts;
   }
 
@@ -99,7 +99,7 @@ export class HeldShard {
    */
   expire(nowUs: number, longHoldMs: number, onLate: (request: Request) => void): void {
     const holdUs = this.#counts.holdMs() * 1000;
-    if (this.#sinceBusyUs() <= holdUs) return;
+    if (this.sinceBusyUs() <= holdUs) return;
     const isLate = ({ sinceUs }: Request): boolean => nowUs - sinceUs > holdUs;
     const mayStay = ({ sinceUs, receiver }: Request): boolean =>
       nowUs - sinceUs <= longHoldMs * 1000 && clientsOf(receiver).some(isConnected);

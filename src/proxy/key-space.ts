@@ -125,6 +125,11 @@ export class KeySpace implements LinkOwner {
     return map.shards.at(slot === undefined ? shard : shardBySlot[slot]);
   }
 
+  #formersBefore(shard: number): number[] {
+    const slots = this.#shardOf(shard);
+    return slots === undefined ? [] : this.#formers.before(shard, slots);
+  }
+
   #isInUse(shard: number): boolean {
     return this.#held.has(shard) || [...this.#links.values()].some((link) => link.has(shard));
   }
@@ -247,16 +252,28 @@ export class KeySpace implements LinkOwner {
     const wasBlocked = nowUs - sentUs > (this.#host.counts.holdMs() * 1000) / 3;
     const request = wasBlocked ? { ...returned, sinceUs: nowUs } : returned;
     const [held, target] = [this.#heldShard(request.shard), this.#targetOf(request.shard)];
-    if (held.from === undefined) {
+    const isFirst = held.from === undefined;
+    if (isFirst) {
       const sinceUs = Math.max(request.sinceUs, this.#mapChangedUs);
       const waitedUs = request.effect === READS ? 0 : nowUs - sinceUs;
       held.againAtUs = nowUs + backoffMs(REFUSED_AGAIN_MS, waitedUs) * 1000;
-      this.#formers.returned(request.shard, movedSlotOf(refusal));
     }
     held.readsAgainAtUs = nowUs + REFUSED_AGAIN_MS * 1000;
     held.from = link;
     this.#leaveOut(link, target?.id);
-    held.add(request, true);
+    if (isFirst && this.#spansPrimaries(request, movedSlotOf(refusal))) {
+      this.#host.onFailed();
+      giveUp(request);
+    } else held.add(request, true);
+  }
+
+  /** Notes a `MOVED`. A request from before a split may have keys at two primaries, and none can serve it. */
+  #spansPrimaries(request: Request, movedSlot: number | undefined): boolean {
+    if (movedSlot === undefined) return false;
+    const { map, shardBySlot } = this.#host.routing;
+    const slots = [movedSlot, this.#formers.moved(request, movedSlot) ?? movedSlot];
+    const [one, other] = slots.map((slot) => map.shards.at(shardBySlot[slot])?.primary);
+    return one !== other;
   }
 
   onLost(link: UpstreamLink, { sent, unsent }: LostRequests): void {
@@ -290,11 +307,14 @@ export class KeySpace implements LinkOwner {
     let held = this.#held.get(shard);
     if (held === undefined) {
       const { counts, busyNodes, routing, runtime } = this.#host;
-      // The last busy notice of a former primary that still had requests of the shard.
+      // The last busy notice of another node that still had earlier requests for the shard's keys.
       let busyAtUs = -Infinity;
       held = new HeldShard(counts, () => {
         const nowUs = runtime.clock.monotonicUs();
-        if (held?.from?.has(shard) === true) busyAtUs = nowUs - held.from.sinceBusyUs(true);
+        const earlier = this.#formersBefore(shard);
+        const awaited = [...this.#links.values()].filter((it) => earlier.some((former) => it.has(former)));
+        if (held?.from?.has(shard) === true) awaited.push(held.from);
+        for (const link of awaited) busyAtUs = Math.max(busyAtUs, nowUs - link.sinceBusyUs(true));
         const primary = routing.map.shards.at(shard)?.primary;
         return Math.min(nowUs - busyAtUs, busyNodes.sinceBusyUs(primary));
       });
@@ -316,8 +336,12 @@ export class KeySpace implements LinkOwner {
     this.#held.delete(shard);
     this.#routes[shard] = link;
     if (link === from) this.#reopen(link, shard);
-    this.#resentUs.set(shard, this.#host.runtime.clock.monotonicUs());
-    for (const request of held.take()) link.submit({ ...request, shard });
+    const nowUs = this.#host.runtime.clock.monotonicUs();
+    this.#resentUs.set(shard, nowUs);
+    // If one is returned, its time behind long work still does not count.
+    const busyAtUs = nowUs - held.sinceBusyUs();
+    for (const request of held.take())
+      link.submit({ ...request, shard, sinceUs: Math.max(request.sinceUs, busyAtUs) });
   }
 
   /** Sends the reads that need not wait for the backoff of the writes. */
@@ -341,8 +365,7 @@ export class KeySpace implements LinkOwner {
 
   #linkToShard(shard: number): UpstreamLink | undefined {
     const { nodes } = this.#host.routing;
-    const slots = this.#shardOf(shard);
-    if (slots === undefined || this.#formers.blocks(shard, slots)) return undefined;
+    if (this.#formersBefore(shard).length > 0) return undefined;
     const current = this.#targetOf(shard);
     const replica = current && this.#host.replicas?.of(current);
     if (replica !== undefined) return this.#linkTo(replica);

@@ -253,7 +253,7 @@ export class Cluster {
       savesData: this.#node.warmRestart?.isSaveWanted === true,
       mustStay: () =>
         !isResuming(this.routing) && mustStay(this, hasData, this.link?.lease.untilUs),
-      isHeldUp: (isCopying) => isHeldUp(this.replication, this.#node.suspensions, isCopying),
+      isHeldUp: (phase) => isHeldUp(this.replication, this.#node.suspensions, phase),
       awaitsFailover: () => awaitsFailover(this.replication, this.routing.map),
       giveCopiesAway: () => {
         this.#isEmptying = true;

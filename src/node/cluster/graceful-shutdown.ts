@@ -36,6 +36,8 @@ const COPY_TICKS = COPY_MS / TICK_MS;
 /** The same for long requests and their replication, from when they first hold it up. */
 const HELD_UP_TICKS = 30_000 / TICK_MS;
 
+type Phase = 'switching' | 'copying' | 'staying' | 'over';
+
 export interface ShutdownHost {
   readonly timers: Timers;
   readonly log: Log;
@@ -50,7 +52,7 @@ export interface ShutdownHost {
   readonly savesData: boolean;
   /** Whether other nodes must, and can, copy its data first, as far as the node itself can tell. */
   mustStay(): boolean;
-  isHeldUp(isCopying: boolean): boolean;
+  isHeldUp(phase: Phase): boolean;
   awaitsFailover(): boolean;
   /** Asks the leader to move all copies off this node. */
   giveCopiesAway(): void;
@@ -58,19 +60,18 @@ export interface ShutdownHost {
 
 /**
  * Whether suspended work uses a shard that a replica could take over, or that replica is far behind.
- *
- * @param isCopying whether shards without a replica count too: their copies wait for the same work
+ * Shards without a replica count while they are copied. Once no handover is expected, only writes count.
  */
 export function isHeldUp(
   replication: Pick<Replication, 'shards' | 'sources'>,
-  suspensions: { uses(shard: ShardId): boolean },
-  isCopying: boolean,
+  suspensions: Record<'uses' | 'mayChange', (shard: ShardId) => boolean>,
+  phase: Phase,
 ): boolean {
   return [...replication.shards].some(
     (held) =>
       held.role === 'primary' &&
-      (isCopying || held.goodReplicas > 0) &&
-      (suspensions.uses(held.id) || replication.sources.isReplicaCatchingUp(held)),
+      (phase === 'copying' || held.goodReplicas > 0) &&
+      (suspensions[phase === 'staying' ? 'mayChange' : 'uses'](held.id) || replication.sources.isReplicaCatchingUp(held)),
   );
 }
 
@@ -84,7 +85,7 @@ export class GracefulShutdown {
   /** The shards that it led at the start, and has not handed over yet. */
   readonly #shards = new Set<ShardId>();
   readonly #waiting: Array<() => void> = [];
-  #phase: 'switching' | 'copying' | 'staying' | 'over' = 'switching';
+  #phase: Phase = 'switching';
   #timer: Timer | undefined;
   #roundsLeft = ROUNDS_MAX;
   #copyTicksLeft = COPY_TICKS;
@@ -183,7 +184,7 @@ export class GracefulShutdown {
   }
 
   #isHeldUp(): boolean {
-    const isNow = this.#host.isHeldUp(this.#phase === 'copying');
+    const isNow = this.#host.isHeldUp(this.#phase);
     if (isNow || this.#ticksSinceHeldUp > 0) this.#ticksSinceHeldUp++;
     return isNow && this.#ticksSinceHeldUp <= HELD_UP_TICKS;
   }

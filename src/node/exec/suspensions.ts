@@ -369,6 +369,8 @@ export class Suspensions {
     hasWaited = this.#channelWaits.has(session),
   ): boolean {
     if (!takesPlace(command)) return false;
+    // A proxy forwards all but these.
+    if (this.#node.proxyHook !== undefined && command.proxy !== 'functions') return false;
     // A proxy loads a script just before its call, so no other client could overtake that.
     if (!command.usesKeyspace && session.origin.kind === 'proxy') return false;
     // A stopping node suspends nothing, so it could not wait for memory that a lock keeps.

@@ -36,6 +36,32 @@ const DEFAULTS: Readonly<JsonSettings> = Object.freeze({
 
 const INT_MAX = 2 ** 31 - 1;
 const SWITCH = ['off', 'on'] as const;
+const INVALID_NUMBERS = ['off', 'on', 'null'] as const;
+
+const numbersOf = (settings: JsonSettings): number[] => [
+  Number(settings.isSparseConverted),
+  settings.sparseRatio,
+  settings.sparseSafe,
+  settings.writtenDepthMax,
+  settings.readDepthMax,
+  settings.precision,
+  Number(settings.isBufferKept),
+  INVALID_NUMBERS.indexOf(settings.invalidNumbersWritten),
+  Number(settings.areInvalidNumbersRead),
+];
+
+/** The reverse of `numbersOf`, counted from 1. */
+const settingsOf = (item: (number: number) => number): JsonSettings => ({
+  isSparseConverted: item(1) === 1,
+  sparseRatio: item(2),
+  sparseSafe: item(3),
+  writtenDepthMax: item(4),
+  readDepthMax: item(5),
+  precision: item(6),
+  isBufferKept: item(7) === 1,
+  invalidNumbersWritten: INVALID_NUMBERS[item(8)],
+  areInvalidNumbersRead: item(9) === 1,
+});
 
 type Settable<Value> = {
   [Name in keyof JsonSettings]: JsonSettings[Name] extends Value ? Name : never;
@@ -57,20 +83,25 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
   const isCommon = (): boolean => lua.heap.typeAt(lua.upvalue()) === LUA_TYPE.nil;
   /**
    * The settings of the running function's instance. One from `new` can outlive its script, in a library's
-   * variable, so it keeps them in Lua's memory: as JSON, in a table that is its functions' upvalue.
+   * variable, so it keeps them in Lua's memory: as numbers, in a table that is its functions' upvalue.
    */
   const load = (): Readonly<JsonSettings> => {
     if (isCommon()) return common;
-    lua.pushSlot(lua.heap.itemOf(lua.heap.objectAt(lua.upvalue()), 1));
-    const changed: unknown = JSON.parse(lua.text(-1));
-    lua.top = -2;
-    return Object.assign({ ...DEFAULTS }, changed);
+    const { heap } = lua;
+    const table = heap.objectAt(lua.upvalue());
+    return settingsOf((number) => heap.numberAt(heap.itemOf(table, number)));
+  };
+  /** Writes them to the table on top. */
+  const write = (settings: JsonSettings): void => {
+    for (const [at, value] of numbersOf(settings).entries()) {
+      lua.pushNumber(value);
+      lua.setItem(-2, at + 1);
+    }
   };
   const store = (settings: JsonSettings): void => {
     if (isCommon()) return void (common = settings);
     lua.pushSlot(lua.upvalue());
-    lua.pushText(JSON.stringify(settings));
-    lua.setItem(-2, 1);
+    write(settings);
     lua.top = -2;
   };
   const expectOne = (count: number): void => {
@@ -113,16 +144,19 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
     }
     lua.pushNumber(settings[name]);
   };
-  /** A function that takes up to `arguments_` settings, and returns their values. */
+  /** A function that takes a setting in each argument, and returns their values. */
   const setter =
-    (arguments_: number, set: (settings: JsonSettings) => void): LuaFunction =>
+    (...setters: ReadonlyArray<(settings: JsonSettings) => void>): LuaFunction =>
     (count) => {
-      if (count > arguments_) lua.badArgument(arguments_ + 1, 'found too many arguments');
-      lua.top = arguments_;
-      const settings = { ...load() };
-      set(settings);
-      store(settings);
-      return arguments_;
+      if (count > setters.length) lua.badArgument(setters.length + 1, 'found too many arguments');
+      lua.top = setters.length;
+      // Each takes effect, even if a later one is refused.
+      for (const set of setters) {
+        const settings = { ...load() };
+        set(settings);
+        store(settings);
+      }
+      return setters.length;
     };
 
   const functions: Readonly<Record<string, LuaFunction>> = {
@@ -134,25 +168,23 @@ export function jsonLibrary(lua: LuaMachine, shared: SharedTables): JsonLibrary 
       expectOne(count);
       return reader.decode(load());
     },
-    encode_sparse_array: setter(3, (settings) => {
-      setSwitch(settings, 'isSparseConverted', 1);
-      setNumber(settings, 'sparseRatio', 2, [0, INT_MAX]);
-      setNumber(settings, 'sparseSafe', 3, [0, INT_MAX]);
+    encode_sparse_array: setter(
+      (own) => setSwitch(own, 'isSparseConverted', 1),
+      (own) => setNumber(own, 'sparseRatio', 2, [0, INT_MAX]),
+      (own) => setNumber(own, 'sparseSafe', 3, [0, INT_MAX]),
+    ),
+    encode_max_depth: setter((own) => setNumber(own, 'writtenDepthMax', 1, [1, INT_MAX])),
+    decode_max_depth: setter((own) => setNumber(own, 'readDepthMax', 1, [1, INT_MAX])),
+    encode_number_precision: setter((own) => setNumber(own, 'precision', 1, [1, 14])),
+    encode_keep_buffer: setter((own) => setSwitch(own, 'isBufferKept', 1)),
+    encode_invalid_numbers: setter((own) => {
+      own.invalidNumbersWritten = option(1, INVALID_NUMBERS, own.invalidNumbersWritten);
     }),
-    encode_max_depth: setter(1, (own) => setNumber(own, 'writtenDepthMax', 1, [1, INT_MAX])),
-    decode_max_depth: setter(1, (own) => setNumber(own, 'readDepthMax', 1, [1, INT_MAX])),
-    encode_number_precision: setter(1, (own) => setNumber(own, 'precision', 1, [1, 14])),
-    encode_keep_buffer: setter(1, (own) => setSwitch(own, 'isBufferKept', 1)),
-    encode_invalid_numbers: setter(1, (own) => {
-      const names = ['off', 'on', 'null'] as const;
-      own.invalidNumbersWritten = option(1, names, own.invalidNumbersWritten);
-    }),
-    decode_invalid_numbers: setter(1, (own) => setSwitch(own, 'areInvalidNumbersRead', 1)),
+    decode_invalid_numbers: setter((own) => setSwitch(own, 'areInvalidNumbersRead', 1)),
     new: () => {
       lua.charge();
-      lua.newTable(1);
-      lua.pushText('{}');
-      lua.setItem(-2, 1);
+      lua.newTable(numbersOf(DEFAULTS).length);
+      write(DEFAULTS);
       wrap();
       return 1;
     },

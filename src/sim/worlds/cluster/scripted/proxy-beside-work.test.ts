@@ -207,38 +207,61 @@ const SPLIT_CASES = ['its own', "another client's"].flatMap((whose) =>
   ([['upper'], ['lower'], ['upper', 'lower']] as const).map((moved) => ({ whose, moved })),
 );
 
+/** Sends requests for both halves of a shard behind a script, and then splits it. */
+function splitUnder(
+  { whose, moved }: (typeof SPLIT_CASES)[number],
+  requestsFor: (lower: string, upper: string) => string[][],
+) {
+  const { world, cluster, key: inShard } = withTwoShards();
+  const whole = cluster.shardOf(inShard);
+  const keyNear = (first: number): string =>
+    Array.from({ length: 2000 }, (_, at) => `key${at}`).find(
+      (it) => slotOfText(it) >= first && slotOfText(it) < first + 300,
+    ) ?? assert.fail();
+  const keys = { lower: keyNear(whole.slotFirst), upper: keyNear(whole.slotLast - 299) };
+  const client = world.connect('slow', 'x1');
+  world.ask(client, ['GET', inShard]);
+  const script = evalOf(`redis.call('INCR', KEYS[1]) ${spin(6000)} return 0`);
+  const own = requestsFor(keys.lower, keys.upper);
+  const requests = whose === 'its own' ? [script, ...own] : own;
+  if (whose !== 'its own') world.begin([script]);
+  client.send(...requests);
+  cluster.run(1500);
+  cluster.atLeader((it) => it.call('shard.split', { shard: whole.id }, 20_000, () => {}));
+  cluster.until(() => cluster.shardOf(keys.upper).id !== whole.id);
+  cluster.run(500);
+  for (const half of moved) {
+    const shard = cluster.shardOf(keys[half]).id;
+    cluster.atLeader((it) => it.call('shard.failover', { shard }, 20_000, () => {}));
+    cluster.untilFailover(keys[half]);
+  }
+  expect(client.replies).toEqual([]);
+  const bystanders = Object.values(keys).map((key) => {
+    const bystander = world.connect('slow', 'x1');
+    bystander.send(['INCR', `{${key}}count`]);
+    return bystander;
+  });
+  const { replies } = client;
+  cluster.until(() => replies.length === requests.length || replies.includes('closed'));
+  cluster.until(() => bystanders.every((it) => it.replies.length > 0));
+  return { replies, ofBystanders: bystanders.flatMap((it) => it.replies) };
+}
+
 test.each(SPLIT_CASES)(
   'writes behind $whose script keep their order if their shard is split, and $moved change primary',
-  ({ whose, moved }) => {
-    const { world, cluster, key: inShard } = withTwoShards();
-    const whole = cluster.shardOf(inShard);
-    const keyNear = (first: number): string =>
-      Array.from({ length: 2000 }, (_, at) => `key${at}`).find(
-        (it) => slotOfText(it) >= first && slotOfText(it) < first + 300,
-      ) ?? assert.fail();
-    const keys = { lower: keyNear(whole.slotFirst), upper: keyNear(whole.slotLast - 299) };
-    const client = world.connect('slow', 'x1');
-    world.ask(client, ['GET', inShard]);
-    const script = evalOf(`redis.call('INCR', KEYS[1]) ${spin(6000)} return 0`);
-    const writes = ['1', '2', '3'].flatMap((it) =>
-      [keys.upper, keys.lower].map((key) => ['RPUSH', key, it]),
+  (example) => {
+    const { replies, ofBystanders } = splitUnder(example, (...keys) =>
+      ['1', '2', '3'].flatMap((it) => keys.toReversed().map((key) => ['RPUSH', key, it])),
     );
-    const requests = whose === 'its own' ? [script, ...writes] : writes;
-    if (whose !== 'its own') world.begin([script]);
-    client.send(...requests);
-    cluster.run(1500);
-    cluster.atLeader((it) => it.call('shard.split', { shard: whole.id }, 20_000, () => {}));
-    cluster.until(() => cluster.shardOf(keys.upper).id !== whole.id);
-    cluster.run(500);
-    for (const half of moved) {
-      const shard = cluster.shardOf(keys[half]).id;
-      cluster.atLeader((it) => it.call('shard.failover', { shard }, 20_000, () => {}));
-      cluster.untilFailover(keys[half]);
-    }
-    expect(client.replies).toEqual([]);
-    cluster.until(
-      () => client.replies.length === requests.length || client.replies.includes('closed'),
-    );
-    expect(client.replies.slice(-6)).toEqual(['1', '1', '2', '2', '3', '3']);
+    expect(replies.slice(-6)).toEqual(['1', '1', '2', '2', '3', '3']);
+    expect(ofBystanders).toEqual(['1', '1']);
+  },
+);
+
+test.each(SPLIT_CASES)(
+  'an MSET of both halves behind $whose script disconnects no other client if $moved change primary',
+  (example) => {
+    const { ofBystanders } = splitUnder(example, (lower, upper) => [['MSET', lower, '1', upper, '1']]);
+    expect(ofBystanders).toEqual(['1', '1']);
   },
 );

@@ -1,11 +1,13 @@
 /** Checking a library delays no other tenant, at a node or at a proxy. */
 import { expect, test } from 'vitest';
 import {
+  evalOf,
   FIRST,
   spin,
   WAIT_MS_MAX,
   World,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
+import { createTenants } from '../tenants.ts';
 
 const load = (name: string) => [
   'FUNCTION',
@@ -34,4 +36,25 @@ test.each(['a node', 'a proxy'])('three clients load slow libraries at %s', (pla
     expect(client.replies.splice(0)).toEqual(['1', name, '2']);
     expect(world.ask(client, ['FCALL', name, '1', FIRST])).toBe('7');
   }
+});
+
+test("sixteen tenants' libraries at a proxy delay no script that it only forwards", () => {
+  const world = new World();
+  const { cluster } = world;
+  const accounts = Array.from(
+    { length: 16 },
+    (_, at) => ({ name: `t${at}`, number: at + 3, promised: 'default', settings: {} }) as const,
+  );
+  cluster.atLeader((peer) => createTenants(peer, accounts));
+  cluster.run(300);
+  const other = world.connect('other', 'x1');
+  const clients = accounts.map(({ name }) => {
+    const client = cluster.connect('x1');
+    world.ask(client, ['AUTH', name, 'any']);
+    return client;
+  });
+  for (const client of clients) client.send(load('a'));
+  cluster.run(500);
+  expect(world.ask(other, evalOf('return 7'))).toBe('7');
+  expect(clients.flatMap(({ replies }) => replies)).toEqual([]);
 });

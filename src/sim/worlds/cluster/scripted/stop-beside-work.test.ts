@@ -14,13 +14,15 @@ import {
 
 const receiptsSchema = z.object({ receipts: z.array(z.object({ kind: z.string() })) });
 
-function stopPrimary(world: World): void {
+/** Returns the milliseconds that it has taken. */
+function stopPrimary(world: World): number {
   const { cluster, primary } = world;
   let hasStopped = false;
   const stop = () => world.node().stop(() => (hasStopped = true));
   cluster.simulation.step(cluster.process(primary), 'test', stop);
-  cluster.until(() => hasStopped);
+  const ms = cluster.until(() => hasStopped);
   cluster.process(primary).kill();
+  return ms;
 }
 
 const readingScript = (ms: number) => [['EVAL_RO', `${spin(ms)} return 1`, '1', FIRST]];
@@ -74,4 +76,15 @@ test.each(['DEL', 'INCR'])('reports leave out the keys of a script that is in it
   world.untilEnd();
   cluster.run(1500);
   expect(reported()).toEqual(name === 'DEL' ? [50, 50] : [150, 150]);
+});
+
+test('without a leader, continuous reading scripts do not prolong a stop', () => {
+  const world = new World(roomy);
+  const { cluster } = world;
+  const clients = [world.connect('slow'), world.connect('slow')];
+  cluster.process('m1').kill();
+  cluster.run(3000);
+  for (const client of clients)
+    client.send(...Array.from({ length: 150 }, () => readingScript(100)[0]));
+  expect(stopPrimary(world)).toBeLessThan(8000);
 });
