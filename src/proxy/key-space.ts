@@ -312,7 +312,9 @@ export class KeySpace implements LinkOwner {
       held = new HeldShard(counts, () => {
         const nowUs = runtime.clock.monotonicUs();
         const earlier = this.#formersBefore(shard);
-        const awaited = [...this.#links.values()].filter((it) => earlier.some((former) => it.has(former)));
+        const awaited = [...this.#links.values()].filter((it) =>
+          earlier.some((former) => it.has(former)),
+        );
         if (held?.from?.has(shard) === true) awaited.push(held.from);
         for (const link of awaited) busyAtUs = Math.max(busyAtUs, nowUs - link.sinceBusyUs(true));
         const primary = routing.map.shards.at(shard)?.primary;

@@ -6,6 +6,8 @@ import { hasFeature, type RefusalReason } from '../../model/index.ts';
 import { refuse } from '../exec/refuse.ts';
 import type { Way } from '../exec/ways.ts';
 import { NO_REPLICAS, type Durability } from '../replication/durability.ts';
+import type { HeldShard } from '../replication/index.ts';
+import type { Session } from '../connection/session.ts';
 import type { Routing } from '../routing/routing.ts';
 import { sendBack } from '../routing/proxied.ts';
 import type { AtomicExecution } from '../exec/atomic-execution.ts';
@@ -135,6 +137,17 @@ export class TenantLimits {
       const held = this.#host.durability.unackedAt(slot, tenant.record.ack);
       if (held !== undefined) call.session.noteWrite(held);
     }
+  }
+
+  /**
+   * Call before a suspended request's changes enter the stream. If the tenant's writes would be refused by
+   * now, its reply waits for a replica.
+   */
+  awaitLateReplica(session: Session, held: HeldShard): void {
+    const tenant = session.namespace?.tenant;
+    if (tenant?.hasDurabilityRules !== true) return;
+    if (this.#host.durability.refusal(tenant.record, [held.slotFirst]) !== undefined)
+      session.noteWrite(held, 'replica');
   }
 
   /** At least one slot of each shard that the command has used. */

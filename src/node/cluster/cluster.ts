@@ -361,8 +361,11 @@ export class Cluster {
   /** Checks the lease again before the session's replies are sent. If false, they are held. */
   maySendReplies(session: SessionOutput): boolean {
     if (this.options.leaseRules?.rechecksLease() === false) return true;
-    this.beginBatch();
-    return session.closed || !this.#gates.unconfirmed.holdsBack(session, this.isOpen);
+    // A request that sends pushes keeps its own view of the lease.
+    const { isRunning } = this.#node.context;
+    if (!isRunning) this.beginBatch();
+    const isOpen = isRunning ? this.isOpenNow() : this.isOpen;
+    return session.closed || !this.#gates.unconfirmed.holdsBack(session, isOpen);
   }
 
   leaseDueMs(nowUs = this.clockUs()): number {

@@ -71,7 +71,8 @@ export function isHeldUp(
     (held) =>
       held.role === 'primary' &&
       (phase === 'copying' || held.goodReplicas > 0) &&
-      (suspensions[phase === 'staying' ? 'mayChange' : 'uses'](held.id) || replication.sources.isReplicaCatchingUp(held)),
+      (suspensions[phase === 'staying' ? 'mayChange' : 'uses'](held.id) ||
+        replication.sources.isReplicaCatchingUp(held)),
   );
 }
 

@@ -153,9 +153,8 @@ export abstract class SessionOutput extends SessionTraffic {
   }
 
   /** Records that a command of this client has written to a shard, or relies on its writes. */
-  noteWrite(held: HeldShard): void {
-    const needsReplicas = this.namespace?.tenant.record.ack !== 'primary';
-    this.noted.note(held, this.#node.cluster?.nowUs ?? 0, needsReplicas);
+  noteWrite(held: HeldShard, ack = this.namespace?.tenant.record.ack ?? 'primary'): void {
+    this.noted.note(held, this.#node.cluster?.nowUs ?? 0, ack);
   }
 
   /** Begins a batch. Its output follows the parked output. */
@@ -297,8 +296,7 @@ export abstract class SessionOutput extends SessionTraffic {
   #mustAwaitReplicas(): boolean {
     const { cluster } = this.#node;
     if (!this.noted.needsReplicas) return false;
-    const ack = this.namespace?.tenant.record.ack ?? 'primary';
-    const writes = this.noted.takeUnacked();
+    const { writes, ack } = this.noted.takeUnacked();
     if (cluster === undefined || cluster.durability.areAcked(writes, ack)) return false;
     this.noted.awaitsAck = true;
     cluster.durability.await(writes, ack, (isAcked) => {

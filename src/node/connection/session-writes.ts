@@ -1,4 +1,5 @@
 /** The shards that a client has written to, with the stream offsets of its writes. Cluster only. */
+import type { Tenant } from '../../model/index.ts';
 import type { HeldShard, PrimaryTerm, Writes } from '../replication/index.ts';
 
 interface Awaited {
@@ -22,13 +23,16 @@ export class SessionWrites {
   firstUsedUs = 0;
   /** Offsets that replicas must acknowledge before the replies are sent. */
   #unacked = new Map<PrimaryTerm, number>();
+  /** The strictest rule of those writes. The client may have logged in as another tenant since. */
+  #ack: Tenant['ack'] = 'primary';
   /** Whether its replies are waiting for that acknowledgement. */
   awaitsAck = false;
 
   /** Records a write that the client has just made to this shard. */
-  note(held: HeldShard, nowUs: number, needsReplicas: boolean): void {
+  note(held: HeldShard, nowUs: number, ack: Tenant['ack']): void {
     const { term } = held;
-    if (needsReplicas) this.#unacked.set(term, held.backlog.end);
+    if (ack !== 'primary' && this.#ack !== 'quorum') this.#ack = ack;
+    if (this.#ack !== 'primary') this.#unacked.set(term, held.backlog.end);
     if (term !== this.#last) {
       this.#keepLast();
       this.#last = term;
@@ -61,9 +65,10 @@ export class SessionWrites {
     return this.#unacked.size > 0;
   }
 
-  takeUnacked(): Writes {
-    const unacked = this.#unacked;
+  takeUnacked(): { readonly writes: Writes; readonly ack: Tenant['ack'] } {
+    const unacked = { writes: this.#unacked, ack: this.#ack };
     this.#unacked = new Map();
+    this.#ack = 'primary';
     return unacked;
   }
 

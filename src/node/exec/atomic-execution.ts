@@ -208,6 +208,9 @@ export class AtomicExecution {
   }
 
   #replicate({ session }: Call): void {
+    if (this.wasSuspended)
+      for (const { held } of this.block?.blocks ?? [])
+        this.#node.cluster?.limits.awaitLateReplica(session, held);
     const bytes = this.#node.cluster?.replication.writer.endAtomic(session) ?? 0;
     if (bytes > STEP_BYTES) this.#node.suspensions.followers.wroteMuch(session, this.slot);
     // The executor counts what ends in its first slice.

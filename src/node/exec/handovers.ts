@@ -75,7 +75,9 @@ export class Handovers {
     const { cluster, runtime } = this.#node;
     const { clock, timers } = runtime;
     const shards = [...this.#byShard.keys()];
-    for (const shard of shards) this.#actIfIdle(shard);
+    // Only the leader ends a freeze. If it returns, it asks again.
+    if (cluster?.hasLeader() === true) for (const shard of shards) this.#actIfIdle(shard);
+    else this.#byShard.clear();
     if (work === undefined) return;
     const delayed = shards
       .filter((it) => work.uses(it) && cluster?.replication.held(it)?.isFrozen !== true)

@@ -1,7 +1,7 @@
 /** What long work needs of its node. */
 import type { OutputBuffer, Runtime } from '../../base/runtime/index.ts';
 import type { BlockedClients, ClientMemory, Session, Turn } from '../connection/index.ts';
-import type { Replication } from '../replication/index.ts';
+import type { HeldShard, Replication } from '../replication/index.ts';
 import type { Tenants } from '../tenants/tenants.ts';
 import type { Routing } from '../routing/routing.ts';
 import type { NodeSettings } from '../settings.ts';
@@ -38,6 +38,8 @@ interface OwnHost {
         readonly replication: Replication;
         readonly nowUs: number;
         readonly tenants: Pick<Tenants, 'wake'>;
+        readonly limits: { awaitLateReplica(session: Session, held: HeldShard): void };
+        hasLeader(): boolean;
       }
     | undefined;
   readonly rules: { locksNamespace(command: Command): boolean };

@@ -103,6 +103,7 @@ export interface WaitingClientsHost extends LongStallHost {
   /** Undefined: the node is standalone. */
   readonly cluster:
     | (LongStallHost['cluster'] & {
+        isOpenNow(): boolean;
         readonly routing: Pick<Routing, 'isPrimaryOf' | 'shardRoleOf'>;
       })
     | undefined;
@@ -346,8 +347,10 @@ export class WaitingClients {
     let type: Collection['type'] | null | undefined;
     for (const waiting of this.#queueOf(name)) {
       const { from, awaited } = waiting;
-      const role = this.#node.cluster?.routing.shardRoleOf(waiting.slot) ?? SHARD_ROLE.primary;
-      if (role !== SHARD_ROLE.primary || (from === undefined && waiting.changes > ITEMS_AT_ONCE)) {
+      if (
+        !this.#isServed(waiting.slot) ||
+        (from === undefined && waiting.changes > ITEMS_AT_ONCE)
+      ) {
         this.#retry(waiting);
         continue;
       }
@@ -367,6 +370,13 @@ export class WaitingClients {
       this.#stepBytes = 0;
       yield;
     }
+  }
+
+  /** Suspended work may end after a handover, or after the lease. */
+  #isServed(slot: number): boolean {
+    const { cluster } = this.#node;
+    if (cluster === undefined) return true;
+    return cluster.routing.shardRoleOf(slot) === SHARD_ROLE.primary && cluster.isOpenNow();
   }
 
   #typeAt(domain: Domain, name: string): Collection['type'] | null {

@@ -38,6 +38,8 @@ export class ShardBlock extends LongBuffer {
   deferred: Map<Domain, KeySet> | undefined;
   /** Whether a follower would reject it as a frame. It is then empty. */
   isTooLong = false;
+  /** An upper limit for the size of its changes, once it `isTooLong`. */
+  omittedBytes = 0;
   /** The size of the deferred keys, until they are encoded. */
   #keyBytes = 0;
   /** The bytes of effects that have already paid for a deferred key. */
@@ -66,16 +68,24 @@ export class ShardBlock extends LongBuffer {
       this.#dataBytesAtStart += domain.bytes;
     }
     let keys = this.deferred?.get(domain);
-    if (this.isTooLong || keys?.has(bytes, start, end) === true) return;
+    if (this.isTooLong || keys?.has(bytes, start, end) === true)
+      return this.#omit(end - start, ref, change);
     if (ref !== 0) {
       if (!this.#defers(ref, change, keys)) return this.#encode(domain, ref, change);
       (keys ??= new KeySet(this.#host.spaces.engine.hash)).add(bytes, start, end);
       (this.deferred ??= new Map()).set(domain, keys);
       this.#keyBytes += end - start;
+      this.#omit(end - start, ref, undefined);
     }
     // Also for a deferred key: the following effects may need the memory of its old value.
     appendRemoval(this.out, this.#host.spaces.numberOf(domain), bytes, start, end);
     this.pack();
+  }
+
+  #omit(keyBytes: number, ref: number, change: Change): void {
+    const isEdit = change instanceof OutputBuffer && change.bytes[0] !== EDIT.whole;
+    const { arena } = this.#host.spaces.engine;
+    this.omittedBytes += keyBytes + (isEdit ? change.length : ref && arena.recordBytes(ref));
   }
 
   /** @param keys the deferred keys of the record's domain */
@@ -164,6 +174,7 @@ export class ShardBlock extends LongBuffer {
 
   override pack(): void {
     if (this.length + this.#keyBytes <= REPLICATED_VALUE_BYTES_MAX) return super.pack();
+    this.omittedBytes += this.length;
     super.clear();
     this.deferred = undefined;
     this.isTooLong = true;
@@ -173,7 +184,12 @@ export class ShardBlock extends LongBuffer {
     super.clear();
     this.deferred = undefined;
     this.isTooLong = false;
-    this.writes = this.#spentBytes = this.#keyBytes = this.#dataBytesAtStart = 0;
+    this.writes =
+      this.omittedBytes =
+      this.#spentBytes =
+      this.#keyBytes =
+      this.#dataBytesAtStart =
+        0;
     while (this.domains.pop() !== undefined);
   }
 }

@@ -88,7 +88,7 @@ export class StreamWriter implements BlockHost {
     held.writes += block.writes;
     this.#noteGrowth(held);
     // After one that is too long, followers need a full sync.
-    if (isTooLong || !held.isWatched) backlog.skip(isTooLong ? 1 : length);
+    if (isTooLong || !held.isWatched) backlog.skip(isTooLong ? block.omittedBytes : length);
     else if (length > out.length) backlog.appendBlock(block.spill().retain());
     else backlog.appendFrom(out.bytes, 0, length);
     this.#pumpSoon(isTooLong ? undefined : length);

@@ -55,10 +55,13 @@ test('math.random continues its sequence in a new machine, and after a seed', as
     expect(await drawAfter(between)).toEqual(expected);
 });
 
-test.each(['cjson', 'cjson.new()'])('a setter of %s keeps the arguments before a wrong one', async (json) => {
-  await using running = await startCacheNode();
-  await using client = await WireClient.to(running.port);
-  const script = `local json = ${json} pcall(json.encode_sparse_array, true, 5, 'x')
+test.each(['cjson', 'cjson.new()'])(
+  'a setter of %s keeps the arguments before a wrong one',
+  async (json) => {
+    await using running = await startCacheNode();
+    await using client = await WireClient.to(running.port);
+    const script = `local json = ${json} pcall(json.encode_sparse_array, true, 5, 'x')
     json.encode_invalid_numbers('null') return json.encode({[100] = 0 / 0})`;
-  expect(String(await client.ask('EVAL', script, '0'))).toContain('{"100":null}');
-});
+    expect(String(await client.ask('EVAL', script, '0'))).toContain('{"100":null}');
+  },
+);

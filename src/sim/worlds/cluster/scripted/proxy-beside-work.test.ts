@@ -261,7 +261,9 @@ test.each(SPLIT_CASES)(
 test.each(SPLIT_CASES)(
   'an MSET of both halves behind $whose script disconnects no other client if $moved change primary',
   (example) => {
-    const { ofBystanders } = splitUnder(example, (lower, upper) => [['MSET', lower, '1', upper, '1']]);
+    const { ofBystanders } = splitUnder(example, (lower, upper) => [
+      ['MSET', lower, '1', upper, '1'],
+    ]);
     expect(ofBystanders).toEqual(['1', '1']);
   },
 );

@@ -15,12 +15,15 @@ import {
 const receiptsSchema = z.object({ receipts: z.array(z.object({ kind: z.string() })) });
 
 /** Returns the milliseconds that it has taken. */
-function stopPrimary(world: World): number {
+function stopPrimary(world: World, meanwhile?: () => void): number {
   const { cluster, primary } = world;
   let hasStopped = false;
   const stop = () => world.node().stop(() => (hasStopped = true));
   cluster.simulation.step(cluster.process(primary), 'test', stop);
-  const ms = cluster.until(() => hasStopped);
+  const ms = cluster.until(() => {
+    meanwhile?.();
+    return hasStopped;
+  });
   cluster.process(primary).kill();
   return ms;
 }
@@ -84,7 +87,10 @@ test('without a leader, continuous reading scripts do not prolong a stop', () =>
   const clients = [world.connect('slow'), world.connect('slow')];
   cluster.process('m1').kill();
   cluster.run(3000);
-  for (const client of clients)
-    client.send(...Array.from({ length: 150 }, () => readingScript(100)[0]));
-  expect(stopPrimary(world)).toBeLessThan(8000);
+  for (const client of clients) client.send(...readingScript(100));
+  const repeat = (): void => {
+    for (const client of clients)
+      if (client.replies.splice(0).join() === '1') client.send(...readingScript(100));
+  };
+  expect(stopPrimary(world, repeat)).toBeLessThan(8000);
 });
