@@ -54,7 +54,7 @@ For nondeterministic replies, the test allows TTLs to differ by two seconds, ign
 - \`COMMAND INFO\` and \`COMMAND DOCS\` accept 2,000 names.
 - A node stops executing a client's commands at \`output-pause\` (1 MB) of unread replies. If the client sends a whole pipeline before it reads, as redis-py does, the node buffers requests up to an eighth of \`max-input\`, then replies up to \`max-unread\`, and then disconnects it.
 - Requests that are pipelined behind a blocked command such as \`BLPOP\` are buffered up to an eighth of \`max-input\`, so that a disconnect is seen. A client that leaves behind a longer pipeline, or while half of \`max-input\` is used, can still take an element. Behind a paused request, the limit is 4 MiB, or 64 KiB with \`max-pipeline\`.
-- A client that resets its connection to a node abandons the requests that it has pipelined behind long work; a proxy or another node may already have forwarded them. A kernel resets a connection if it is closed with unread replies, or if one arrives while it still has requests to send. After an orderly close they are executed ahead of the namespace's later writes, which wait for up to 30 s, or 1 s if it is not locked. They run until one blocks or is paused, 64 MiB of replies are discarded, or 30 s have passed since a reply failed. A half-closed client still gets the reply to a \`WAIT\` that ends within 30 s.
+- A client that resets its connection to a node abandons the requests that it has pipelined behind long work; a proxy or another node may already have forwarded them. A kernel resets a connection if it is closed with unread replies, or if one arrives while it still has requests to send. After an orderly close they are executed, and later requests of the namespace's direct clients wait for them, for up to 30 s. They run until one blocks or is paused, 64 MiB of replies are discarded, or 30 s have passed since a reply failed. A half-closed client still gets the reply to a \`WAIT\` that ends within 30 s.
 - When \`LMOVE\` has no room to copy a large element, the source's keyspace events precede the destination's.
 - With more than 32,768 awaited keys, \`total_blocking_keys\` and \`total_blocking_keys_on_nokey\` in \`INFO\` can count a key more than once.
 - Before \`AUTH\`, a request can have 10 arguments of 16 KiB each, as in Redis.
@@ -153,7 +153,7 @@ All tenants of a node wait for the following work. The times are from the machin
 - The JIT warm-up, in a node's first two seconds: up to 55 ms. Returning the memory of start-up, once a node is idle: four pauses of about 30 ms at most, or 60 ms after very large requests.
 - A garbage collection's last phase, and the growth of a large table on the heap: 50 to 85 ms with 500,000 subscribed channels or patterns, and more if the patterns contain \`[\` or \`\\\`.
 - Parts of \`RESTORE\` of a stream with 500,000 pending entries: up to 300 ms.
-- The rest of suspended work when its node loses the shard, or when a replica that it reads begins a full sync or has writes waiting for it in a failover or split. Likewise the rest of a large change on a replica that loses its primary, or whose shard changes in the map. These send busy notices.
+- The rest of suspended work when its node loses the shard, or when a replica that it reads begins a full sync, runs short of memory in one, or has writes waiting for it in a failover or split. Likewise the rest of a large change on a replica that loses its primary, or whose shard changes in the map. These send busy notices.
 
 ## The test suites of clients
 

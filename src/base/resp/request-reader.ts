@@ -48,6 +48,8 @@ export interface RequestPrefetcher {
 export class RequestReader {
   /** Holds the arguments or the error that `next` found. */
   readonly request: RequestParser;
+  /** All input so far. */
+  bytesReceived = 0;
 
   /** The unparsed rest of the chunk: `#piece[#position, #end)`. */
   #piece: Uint8Array = NO_BYTES;
@@ -103,6 +105,7 @@ export class RequestReader {
   /** Adds `bytes[start, end)`, which must not change until `finish`. */
   push(bytes: Uint8Array, start: number, end: number): void {
     invariant(this.#position === this.#end, 'the previous chunk was not finished');
+    this.bytesReceived += end - start;
     this.#piece = bytes;
     this.#position = start;
     this.#end = end;

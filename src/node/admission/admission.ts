@@ -84,8 +84,11 @@ export class Admission {
       return false;
     if (command.isOnAllKeys) {
       if (session.isToReplica && !router.hasWholeCopies(call, command)) return false;
-      // From now on no shard of the namespace may change, or change hands, under this transaction or script.
-      if (way.isAtomic && call.domain.slot < 0) atomic.slot = undefined;
+      if (way.isAtomic && call.domain.slot < 0) {
+        // From now on it uses every shard, or reads those that the node leads.
+        if (session.isToReplica || command.isWrite) atomic.slot = undefined;
+        else atomic.shownMap ??= cluster.routing.map;
+      }
     }
     if (isGuarded && !limits.allowsRequest(call, command, rules, way)) return false;
     const needsReplicas =

@@ -374,9 +374,13 @@ export class Cluster {
 
   /** The key count that a client sees: of primary shards, or of replicas on the replica port. */
   itemsShownTo({ isToReplica }: Pick<Session, 'isToReplica'>, domain: Domain): number {
-    if (!isToReplica) return this.#sizes.itemsLed(domain);
-    const copies = this.routing.map.shards.filter((it) => roleOf(it, this.self) === 'replica');
-    return copies.reduce((items, { id }) => items + this.#sizes.itemsOf(domain, id), 0);
+    const { map } = this.routing;
+    const { shownMap = map } = this.#node.context;
+    if (!isToReplica && shownMap === map) return this.#sizes.itemsLed(domain);
+    const shown = isToReplica
+      ? map.shards.filter((it) => roleOf(it, this.self) === 'replica')
+      : this.routing.shardsLedIn(shownMap);
+    return shown.reduce((items, { id }) => items + this.#sizes.itemsOf(domain, id), 0);
   }
 
   /** Called when `writer` has changed a key. `ref` is 0 if the key was removed. */

@@ -43,9 +43,11 @@ export function shownOnly(call: Call, node: NodeParts): KeyFilter | undefined {
     const isShown = routing.isShownTo(call.session, domain.slot);
     return seenBy(call, () => isShown);
   }
-  return seenBy(call, (octets, start, end) =>
-    routing.isShownTo(call.session, slotIn(domain, octets, start, end)),
-  );
+  const { shownMap } = node.atomic;
+  return seenBy(call, (octets, start, end) => {
+    const slot = slotIn(domain, octets, start, end);
+    return shownMap ? routing.leadsIn(shownMap, slot) : routing.isShownTo(call.session, slot);
+  });
 }
 
 /** Narrows `accepts` to the keys that the client's user may see. */

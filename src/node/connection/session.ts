@@ -218,8 +218,7 @@ export class Session extends SessionState implements ConnectionHandler {
     const reason = this.blocked?.reason;
     const willContinue = this.#hasYielded || (reason !== undefined && BRIEF_REASONS.has(reason));
     this.#hasEnded = willContinue || this.hasKept() || (this.#awaitsDrain && reason === undefined);
-    const isBehindWork = reason === 'namespace' || reason === 'steps';
-    if (isBehindWork && !this.origin.isShared) this.#node.suspensions.departed.add(this);
+    this.#node.suspensions.departed.add(this);
     if (this.#hasEnded) return;
     if (this.connection instanceof LostConnection) return this.leave();
     // A half-closed client still gets its pending replies, and nothing more.

@@ -10,7 +10,7 @@
  * (`interruptions.ts`).
  */
 import { MemoryClaim } from '../../engine/index.ts';
-import { DEFAULT_TENANT, type InterruptionCause } from '../../model/index.ts';
+import { DEFAULT_TENANT, type InterruptionCause, type ShardMap } from '../../model/index.ts';
 import type { AtomicEffects } from '../replication/atomic-effects.ts';
 import type { NodeSettings } from '../settings.ts';
 import type { Call } from './call.ts';
@@ -54,6 +54,8 @@ export class AtomicExecution {
   running: 'script' | 'function' | undefined;
   /** In a cluster, the slot of its keys; undefined: it may use any. */
   slot: number | undefined;
+  /** Set once it has read all keys: it goes on seeing the shards that the node leads in this map. */
+  shownMap: ShardMap | undefined;
   /** The slot by which a transaction or script was routed; negative if it has no keys. */
   routedSlot = -1;
   /** Whether its shard has the replicas that its writes need; undefined until that is checked, once. */
@@ -178,6 +180,7 @@ export class AtomicExecution {
   end(call: Call): Rest {
     if (this.isCutShort) this.stopped(call, 'guardrail');
     this.isRunning = this.hasParts = false;
+    this.shownMap = undefined;
     this.memory.end();
     const { afterwards } = this;
     this.afterwards = undefined;

@@ -1,40 +1,39 @@
 /**
  * A client that has timed out behind long work closes its connection, and goes on with a new one. Its
  * pipeline is still executed, but in turns, so the rest of it could overwrite the client's later writes.
- * Therefore a write waits for the pipelines of its namespace whose input had ended when it arrived.
+ * Therefore a request waits for the pipelines of its namespace whose input had ended when it arrived.
+ * Shared connections are exempt: one wait would delay all their clients.
  */
 import type { Session } from '../connection/session.ts';
-import type { Command } from './command.ts';
 import type { Keyspace } from './followers-turns.ts';
 import type { WorkHost } from './work-host.ts';
 
 const RECHECK_MS = 5;
-/** The limits of a pipeline's precedence. The first is for one that stalls, as if its replies are unread. */
-const UNLOCKED_MS_MAX = 1000;
+/** A pipeline loses its precedence after waiting this long for anything but long work, such as its client. */
+const STALLED_MS_MAX = 50;
 const WAIT_US_MAX = 30_000_000;
 
 interface Departure {
   readonly number: number;
   readonly untilUs: number;
-  readonly untilUnlockedMs: number;
+  stalledMs: number;
 }
 
-interface Departures {
-  /** Oldest first. */
-  readonly bySession: Map<Session, Departure>;
-  /** For how long the namespace has not been locked. */
-  unlockedMs: number;
-}
+/** Oldest first. */
+type Departures = Map<Session, Departure>;
 
 const hasRequests = ({ closed, reader, isBlocked }: Session): boolean =>
   !closed && (reader.hasMore || isBlocked);
+
+const waitsForWork = ({ blocked }: Session): boolean =>
+  blocked?.reason === 'namespace' || blocked?.reason === 'steps';
 
 export class DepartedClients {
   readonly #node: WorkHost;
   readonly #onChange: () => void;
   readonly #byKeyspace = new Map<Keyspace, Departures>();
-  /** The number of departures before each client's current request, or the one in which it departed. */
-  readonly #earlier = new WeakMap<Session, number>();
+  /** By client: the number of departures before its input up to this offset. */
+  readonly #arrivals = new WeakMap<Session, { readonly earlier: number; readonly end: number }>();
   readonly #known = new WeakSet<Session>();
   #count = 0;
 
@@ -47,31 +46,38 @@ export class DepartedClients {
     return this.#byKeyspace.size;
   }
 
-  /** Call when the input of a client ends that waits for long work. Only the first call counts. */
+  /** Call when a client's input has ended. */
   add(session: Session): void {
-    if (this.#known.has(session) || !hasRequests(session)) return;
+    if (!waitsForWork(session) || !hasRequests(session)) return;
+    if (session.origin.isShared || this.#known.has(session)) return;
     this.#known.add(session);
     const { databases, runtime, suspensions } = this.#node;
     const keyspace = databases.of(session);
-    const departures = this.#byKeyspace.get(keyspace) ?? this.#watch(keyspace, session.namespace);
-    departures.bySession.set(session, {
-      number: this.#count++,
-      untilUs: runtime.clock.monotonicUs() + WAIT_US_MAX,
-      untilUnlockedMs: departures.unlockedMs + UNLOCKED_MS_MAX,
-    });
+    const untilUs = runtime.clock.monotonicUs() + WAIT_US_MAX;
+    const departures = this.#byKeyspace.get(keyspace) ?? this.#watch(keyspace);
+    departures.set(session, { number: this.#count++, untilUs, stalledMs: 0 });
     suspensions.isUsed = true;
   }
 
-  #watch(keyspace: Keyspace, namespace: Session['namespace']): Departures {
-    const { runtime, suspensions } = this.#node;
-    const departures: Departures = { bySession: new Map(), unlockedMs: 0 };
-    let awaited: Departure | undefined;
+  #watch(keyspace: Keyspace): Departures {
+    const { databases, runtime } = this.#node;
+    const departures: Departures = new Map();
+    let awaited: number | undefined;
     const check = (): void => {
-      if (!suspensions.locks({ namespace })) departures.unlockedMs += RECHECK_MS;
-      const oldest = this.#oldestOf(departures);
-      if (oldest === undefined) this.#byKeyspace.delete(keyspace);
+      const nowUs = runtime.clock.monotonicUs();
+      for (const [session, departure] of departures) {
+        if (
+          session.connection.bytesQueued > 0 ||
+          (session.blocked !== undefined && !waitsForWork(session))
+        )
+          departure.stalledMs += RECHECK_MS;
+        const isOver = departure.stalledMs > STALLED_MS_MAX || nowUs > departure.untilUs;
+        if (isOver || databases.of(session) !== keyspace) departures.delete(session);
+      }
+      const oldest = oldestOf(departures);
+      if (departures.size === 0) this.#byKeyspace.delete(keyspace);
       else runtime.timers.after(RECHECK_MS, check);
-      if (oldest !== awaited || oldest === undefined) this.#onChange();
+      if (oldest !== awaited) this.#onChange();
       awaited = oldest;
     };
     this.#byKeyspace.set(keyspace, departures);
@@ -79,24 +85,26 @@ export class DepartedClients {
     return departures;
   }
 
-  /** Drops those before it, which are over. */
-  #oldestOf({ bySession, unlockedMs }: Departures): Departure | undefined {
-    const nowUs = this.#node.runtime.clock.monotonicUs();
-    for (const [session, departure] of bySession) {
-      const isDue = nowUs <= departure.untilUs && unlockedMs <= departure.untilUnlockedMs;
-      if (hasRequests(session) && isDue) return departure;
-      bySession.delete(session);
-    }
-    return undefined;
-  }
-
-  /** Whether the command has to wait for another client's pipeline. Ask at each of its attempts. */
-  holdsBack(session: Session, { isWrite, isExec }: Command): boolean {
-    if (session.retry === undefined && !this.#known.has(session))
-      this.#earlier.set(session, this.#count);
-    if (!isWrite && !isExec) return false;
+  /** Whether the client's request has to wait for another's pipeline. Ask at each of its attempts. */
+  holdsBack(session: Session): boolean {
+    const { reader, origin } = session;
+    if (origin.isShared) return false;
+    const end = reader.bytesReceived;
+    const isNew = end - reader.bytesLeft > (this.#arrivals.get(session)?.end ?? 0);
+    if (isNew && !this.#known.has(session))
+      this.#arrivals.set(session, { earlier: this.#count, end });
     const departures = this.#byKeyspace.get(this.#node.databases.of(session));
-    if (departures === undefined) return false;
-    return (this.#oldestOf(departures)?.number ?? Infinity) < (this.#earlier.get(session) ?? 0);
+    return (
+      departures !== undefined && oldestOf(departures) < (this.#arrivals.get(session)?.earlier ?? 0)
+    );
   }
+}
+
+/** The number of the oldest that has requests left, or Infinity. It drops those before. */
+function oldestOf(departures: Departures): number {
+  for (const [session, { number }] of departures) {
+    if (hasRequests(session)) return number;
+    departures.delete(session);
+  }
+  return Infinity;
 }

@@ -2,7 +2,7 @@
  * One suspended transaction, script or command: see `suspensions.ts`. For each slice it gives the node
  * the context in which the work was suspended, and afterwards the node's own back.
  */
-import type { ShardId } from '../../model/index.ts';
+import type { Shard, ShardId } from '../../model/index.ts';
 import type { Domain, DomainAccount } from '../../engine/index.ts';
 import { giveBytes, invariant, OutputBuffer } from '../../base/runtime/index.ts';
 import type { Session } from '../connection/session.ts';
@@ -99,7 +99,14 @@ export class SuspendedWork {
 
   uses(shard: ShardId): boolean {
     const { slot } = this.atomic;
-    return slot === undefined || this.#node.cluster?.routing.shardBySlot[slot] === shard;
+    if (slot === undefined || this.#node.cluster?.routing.shardBySlot[slot] === shard) return true;
+    return this.shardsRead.some(({ id }) => id === shard);
+  }
+
+  /** The shards whose keys it has listed or counted. */
+  get shardsRead(): readonly Shard[] {
+    const { shownMap } = this.atomic;
+    return (shownMap && this.#node.cluster?.routing.shardsLedIn(shownMap)) ?? [];
   }
 
   *#run(

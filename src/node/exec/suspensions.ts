@@ -319,8 +319,10 @@ export class Suspensions {
     const isHeldBack = needsLock && this.followers.holdsBack(call, command);
     const isLocked = needsLock && this.locks(session);
     const hasNoPlace = needsLock && !isLocked && this.#hasNoPlace(session, command, hasWaited);
+    const isOrdered =
+      needsLock || KEYLESS_WAITERS.has(command.fullName) || command.fullName === 'client|unblock';
     const isOwnWait =
-      this.departed.holdsBack(session, command) ||
+      (isOrdered && this.departed.holdsBack(session)) ||
       mayDisturb ||
       isHeldBack ||
       isLocked ||
@@ -406,7 +408,10 @@ export class Suspensions {
   /** The keys that suspended work has added to the shard so far, unless it may use other slots too. */
   keysAddedIn(shard: ShardId): number {
     if (!this.isUsed) return 0;
-    const own = this.#using(shard).filter(({ work }) => work?.onlySlot !== undefined);
+    const shardBySlot = this.#node.cluster?.routing.shardBySlot;
+    const own = [...this.#locks.values()].filter(
+      ({ work }) => work?.onlySlot !== undefined && shardBySlot?.[work.onlySlot] === shard,
+    );
     const domains = own.flatMap(({ keyspace }) => [...keyspace.values()]);
     return domains.reduce((sum, { addedItems }) => sum + addedItems, 0);
   }
@@ -518,7 +523,9 @@ export class Suspensions {
 }
 
 const mustEnd = ({ work }: Lock, isKept?: (slot: number) => boolean): boolean =>
-  work?.onlySlot === undefined || isKept?.(work.onlySlot) !== true;
+  work?.onlySlot === undefined ||
+  isKept?.(work.onlySlot) !== true ||
+  work.shardsRead.some(({ slotFirst, slotLast }) => !isKept(slotFirst) || !isKept(slotLast));
 
 /** Such as `SCRIPT LOAD` or `CONFIG GET`. It could not be suspended beside another request of its namespace. */
 function isLongWithoutKeys(call: Call, { isOfScripting, spec }: Command): boolean {

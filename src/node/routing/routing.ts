@@ -156,6 +156,19 @@ export class Routing {
     return isToReplica ? this.shardRoleOf(slot) === SHARD_ROLE.replica : this.isPrimaryOf(slot);
   }
 
+  /** Whether this node leads the slot in a map that may be an earlier one. */
+  leadsIn(map: ShardMap, slot: number): boolean {
+    if (map === this.map) return this.isPrimaryOf(slot);
+    return map.shards.some(
+      (it) => it.primary === this.self && it.slotFirst <= slot && slot <= it.slotLast,
+    );
+  }
+
+  /** The present shards of those slots. */
+  shardsLedIn(map: ShardMap): Shard[] {
+    return this.map.shards.filter(({ slotFirst }) => this.leadsIn(map, slotFirst));
+  }
+
   /** Whether a client may use this node for a slot, regardless of staleness. */
   shows(slot: number, client: Pick<Access, 'isToReplica'> & { readonly route: RouteState }) {
     if (this.shardRoleOf(slot) === SHARD_ROLE.replica)

@@ -45,6 +45,12 @@ function onReplicaPort(world: World, name: string): SimClient {
   return client;
 }
 
+/** A tag whose replica is on the primary of `{t}`. */
+const tagOfReplica = ({ cluster, primary }: World): string =>
+  Array.from({ length: 100 }, (_, at) => `{k${at}}`).find(
+    (it) => cluster.nodeOf(it, 'replica') === primary,
+  ) ?? assert.fail();
+
 const countIn = (reply: string, prefix: string): number =>
   reply.split(',').filter((key) => key.startsWith(prefix)).length;
 
@@ -59,11 +65,8 @@ test.each(
   ),
 )('KEYS in $name with keys, while the node $change another shard', ({ requests, change }) => {
   const world = new World(withMemory(64 * MIB), 2000);
-  const { cluster, primary } = world;
-  const tag =
-    Array.from({ length: 100 }, (_, at) => `{k${at}}`).find(
-      (it) => cluster.nodeOf(it, 'replica') === primary,
-    ) ?? assert.fail();
+  const { cluster } = world;
+  const tag = tagOfReplica(world);
   if (change === 'hands over') switchOver(world, tag);
   fill(world, tag, KEYS);
   cluster.run(4000);
@@ -71,6 +74,25 @@ test.each(
   switchOver(world, tag);
   cluster.until(() => client.replies.length === requests.length);
   expect(countIn(client.replies[requests.length - 1], tag)).toBe(change === 'takes' ? 0 : KEYS);
+});
+
+test.each(['split', 'switchover'])('a script that counts keys stalls nobody at a %s', (change) => {
+  const world = new World(withMemory(64 * MIB));
+  const { cluster, primary } = world;
+  const tag = tagOfReplica(world);
+  fill(world, tag, 100);
+  fill(world, '{t}', 200);
+  const [other, count] = [world.connect('other'), "redis.call('DBSIZE')"];
+  const client = world.begin([
+    evalOf(`local before = ${count} ${spin(4000)} return {before, ${count}}`),
+  ]);
+  if (change === 'split') cluster.call('shard.split', { shard: cluster.shardOf(FIRST).id });
+  else switchOver(world, tag);
+  cluster.run(200);
+  expect(cluster.nodeOf(change === 'split' ? FIRST : tag)).toBe(primary);
+  expect([world.ask(other, ['PING']), client.replies]).toEqual(['PONG', []]);
+  cluster.until(() => client.replies.length > 0);
+  expect(client.replies).toEqual(['200,200']);
 });
 
 test.each(['replica', 'client'])('KEYS of one slot on the %s port, during a promotion', (port) => {

@@ -57,7 +57,7 @@ test('a write does not wait for pipelines that end after it has arrived', () => 
   expect(world.cluster.until(() => writer.replies.length > 0)).toBeLessThan(4000);
 });
 
-test('a pipeline that stalls delays writes for a second, and other tenants not at all', () => {
+test('a pipeline that stalls delays no write for long', () => {
   const { world, leave, writer } = withList();
   const other = world.connect('other');
   world.begin([evalOf(spin(300))]);
@@ -65,5 +65,25 @@ test('a pipeline that stalls delays writes for a second, and other tenants not a
   other.send(['INCR', FIRST]);
   writer.send(['INCR', FIRST]);
   expect(world.cluster.until(() => other.replies.length > 0)).toBeLessThan(100);
-  expect(world.cluster.until(() => writer.replies.length > 0)).toBeLessThan(2000);
+  expect(world.cluster.until(() => writer.replies.length > 0)).toBeLessThan(450);
+});
+
+test('a live pipeline waits once, although clients keep departing', () => {
+  const { world, leave, writer } = withList();
+  const script = [evalOf(spin(130))];
+  world.begin(script);
+  writer.send(...SETS.slice(0, 200));
+  for (let left = 20; left > 0; left--) {
+    leave(script);
+    world.cluster.run(60);
+  }
+  expect(writer.replies).toHaveLength(200);
+});
+
+test('a read follows the write that waits for a pipeline', () => {
+  const { world, leave, writer: reader } = withList();
+  world.begin([evalOf(spin(1000))]);
+  leave([...PIPELINES['a long read'], ['PING']]);
+  leave([['SET', FIRST, 'v']]);
+  expect(world.ask(reader, ['GET', FIRST])).toBe('v');
 });
