@@ -10,6 +10,7 @@
  * for a request that is refused or redirected. For a client without restrictions the path allocates
  * nothing.
  */
+import type { ShardMap } from '../../model/index.ts';
 import type { Auth } from '../auth/index.ts';
 import type { TenantLimits } from './tenant-limits.ts';
 import type { Call } from '../exec/call.ts';
@@ -27,6 +28,7 @@ import type { Way } from '../exec/ways.ts';
 
 /** The checks that only a cluster has. */
 interface AdmittingCluster {
+  readonly routing: { readonly map: ShardMap };
   readonly auth: Auth;
   readonly limits: TenantLimits;
   readonly router: Record<'isHere' | 'hasWholeCopies', (call: Call, command: Command) => boolean>;
@@ -38,7 +40,7 @@ export interface AdmissionHost {
   readonly tracking: Pick<Tracking, 'remember'>;
   readonly atomic: Pick<
     AtomicExecution,
-    'exceeded' | 'memory' | 'isRunning' | 'slot' | 'hasReplicas'
+    'exceeded' | 'memory' | 'isRunning' | 'slot' | 'shownMap' | 'hasReplicas'
   >;
   readonly clientMemory: { readonly replyBytesMax: number };
   /** Undefined on a standalone node. */

@@ -85,12 +85,13 @@ test('without a leader, continuous reading scripts do not prolong a stop', () =>
   const world = new World(roomy);
   const { cluster } = world;
   const clients = [world.connect('slow'), world.connect('slow')];
+  world.ask(clients[0], ['SET', FIRST, '1']);
   cluster.process('m1').kill();
-  cluster.run(3000);
   for (const client of clients) client.send(...readingScript(100));
   const repeat = (): void => {
     for (const client of clients)
       if (client.replies.splice(0).join() === '1') client.send(...readingScript(100));
   };
+  for (let left = 300; left > 0; left--, cluster.run(10)) repeat();
   expect(stopPrimary(world, repeat)).toBeLessThan(8000);
 });
