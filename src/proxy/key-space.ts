@@ -292,7 +292,8 @@ export class KeySpace implements LinkOwner {
       const held = this.#heldShard(request.shard);
       held.againAtUs = againAtUs;
       held.readsAgainAtUs = Infinity;
-      held.add(request, true);
+      // Time behind another client's write that has waited for replicas does not count.
+      held.add({ ...request, sinceUs: Math.max(request.sinceUs, link.waitedAtUs) }, true);
     }
     for (const request of this.#stalls.ended(link)) this.#resend(request);
   }

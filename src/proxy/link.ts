@@ -118,6 +118,8 @@ export class UpstreamLink implements ConnectionHandler {
   replies = 0;
   /** Set once the node reads no further requests from it: it closes after the last reply. */
   #isDetached = false;
+  /** When the node last said that it is still at work for the connection. */
+  waitedAtUs = -Infinity;
   /** When it was last used. */
   usedUs = 0;
   #isFlushDue = false;
@@ -250,7 +252,7 @@ export class UpstreamLink implements ConnectionHandler {
 
   /** Restarts the silence timeout. */
   noteAlive(): void {
-    this.#heardUs = this.#runtime.clock.monotonicUs();
+    this.#heardUs = this.waitedAtUs = this.#runtime.clock.monotonicUs();
   }
 
   /** Until it is heard from again, the node's suspended work does not excuse its silence. */

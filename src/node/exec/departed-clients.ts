@@ -9,7 +9,7 @@ import type { Keyspace } from './followers-turns.ts';
 import type { WorkHost } from './work-host.ts';
 
 const RECHECK_MS = 5;
-/** A pipeline loses its precedence after waiting this long for anything but long work, such as its client. */
+/** A pipeline loses its precedence after waiting this long for anything but long work. */
 const STALLED_MS_MAX = 50;
 const WAIT_US_MAX = 30_000_000;
 
@@ -27,6 +27,11 @@ const hasRequests = ({ closed, reader, isBlocked }: Session): boolean =>
 
 const waitsForWork = ({ blocked }: Session): boolean =>
   blocked?.reason === 'namespace' || blocked?.reason === 'steps';
+
+/** Whether it waits for its client, for replicas, for another node or for a quota. */
+const isStalled = (session: Session): boolean =>
+  session.connection.bytesQueued > 0 ||
+  (session.blocked === undefined ? session.owesReplies : !waitsForWork(session));
 
 export class DepartedClients {
   readonly #node: WorkHost;
@@ -66,11 +71,7 @@ export class DepartedClients {
     const check = (): void => {
       const nowUs = runtime.clock.monotonicUs();
       for (const [session, departure] of departures) {
-        if (
-          session.connection.bytesQueued > 0 ||
-          (session.blocked !== undefined && !waitsForWork(session))
-        )
-          departure.stalledMs += RECHECK_MS;
+        if (isStalled(session)) departure.stalledMs += RECHECK_MS;
         const isOver = departure.stalledMs > STALLED_MS_MAX || nowUs > departure.untilUs;
         if (isOver || databases.of(session) !== keyspace) departures.delete(session);
       }

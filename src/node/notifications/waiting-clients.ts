@@ -347,10 +347,8 @@ export class WaitingClients {
     let type: Collection['type'] | null | undefined;
     for (const waiting of this.#queueOf(name)) {
       const { from, awaited } = waiting;
-      if (
-        !this.#isServed(waiting.slot) ||
-        (from === undefined && waiting.changes > ITEMS_AT_ONCE)
-      ) {
+      const role = this.#node.cluster?.routing.shardRoleOf(waiting.slot) ?? SHARD_ROLE.primary;
+      if (role !== SHARD_ROLE.primary || (from === undefined && waiting.changes > ITEMS_AT_ONCE)) {
         this.#retry(waiting);
         continue;
       }
@@ -359,6 +357,11 @@ export class WaitingClients {
         if (type === undefined) type = this.#typeAt(waiting.domain, name);
         if (type !== from.type && awaited !== undefined) this.#leaveQueue(waiting, name);
         if (type !== from.type) continue;
+      }
+      // Suspended work may end after the lease.
+      if (this.#node.cluster?.isOpenNow() === false) {
+        this.#retry(waiting);
+        continue;
       }
       waiting.changes = 0;
       type = undefined;
@@ -370,13 +373,6 @@ export class WaitingClients {
       this.#stepBytes = 0;
       yield;
     }
-  }
-
-  /** Suspended work may end after a handover, or after the lease. */
-  #isServed(slot: number): boolean {
-    const { cluster } = this.#node;
-    if (cluster === undefined) return true;
-    return cluster.routing.shardRoleOf(slot) === SHARD_ROLE.primary && cluster.isOpenNow();
   }
 
   #typeAt(domain: Domain, name: string): Collection['type'] | null {

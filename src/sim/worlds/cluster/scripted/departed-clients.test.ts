@@ -87,3 +87,15 @@ test('a read follows the write that waits for a pipeline', () => {
   leave([['SET', FIRST, 'v']]);
   expect(world.ask(reader, ['GET', FIRST])).toBe('v');
 });
+
+test('a pipeline that waits for a replica delays no read for long', () => {
+  const world = new World(roomy, undefined, { settings: { ack: 'replica' } });
+  const { cluster, primary } = world;
+  const [client, reader] = [world.connect('slow'), world.connect('slow')];
+  world.begin([evalOf(`redis.call('SET', KEYS[1], 1) ${spin(300)}`), ['GET', FIRST]], client);
+  client.use((connection) => connection.close());
+  cluster.cutOff(primary, [cluster.nodeOf(FIRST, 'replica')]);
+  cluster.run(400);
+  reader.send(['GET', '{t}other']);
+  expect(cluster.until(() => reader.replies.length > 0)).toBeLessThan(200);
+});

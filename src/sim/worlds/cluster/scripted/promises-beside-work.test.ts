@@ -94,3 +94,13 @@ test('a switchover that has waited for a script freezes nothing once the leader 
   cluster.run(12_000);
   expect(world.ask(other, ['SET', FIRST, '1'])).toBe('OK');
 });
+
+test("a read through a proxy outlasts another client's write that no replica acknowledges", () => {
+  const world = new World(roomy, undefined, { settings: { ack: 'replica' } });
+  const [writer, reader] = [world.connect('slow', 'x1'), world.connect('slow', 'x1')];
+  world.ask(writer, ['SET', SECOND, 'v']);
+  cutOffReplica(world);
+  writer.send(['SET', FIRST, '1']);
+  world.cluster.run(20);
+  expect(world.ask(reader, ['GET', SECOND])).toBe('v');
+});
