@@ -29,6 +29,12 @@ export class FormerShards {
     return this.#byNumber.get(number);
   }
 
+  /** Call when a queue has no requests left. */
+  close(number: number): void {
+    this.open.delete(number);
+    this.#moves.delete(number);
+  }
+
   /** Call when a queue's requests are held. Returns whether it is that of a former shard. */
   reopen(number: number): boolean {
     if (this.#byNumber.has(number)) this.open.add(number);

@@ -201,7 +201,7 @@ export class KeySpace implements LinkOwner {
     for (const link of this.#links.values()) link.tick(nowUs);
     this.#stalls.tick(this.#links, nowUs);
     for (const former of this.#formers.open) {
-      if (!this.#isInUse(former)) this.#formers.open.delete(former);
+      if (!this.#isInUse(former)) this.#formers.close(former);
     }
     const countedUs = this.#countedUs;
     const onLate = ({ sinceUs }: Request): void => {

@@ -124,10 +124,9 @@ export class Suspensions {
    */
   allows(session: Session, slot: number | undefined): boolean {
     const { atomic, cluster, proxyHook, databases } = this.#node;
-    // A proxy suspends only Lua code: the libraries that it checks.
-    if (proxyHook !== undefined && atomic.running === undefined) return false;
-    if (this.#whenStopped !== undefined) return false;
-    if (this.#locks.has(databases.of(session))) return false;
+    if (this.#whenStopped !== undefined || this.#locks.has(databases.of(session))) return false;
+    // A proxy serves no slot, and suspends only Lua code: the libraries that it checks.
+    if (proxyHook !== undefined) return atomic.running !== undefined;
     if (cluster === undefined) return true;
     return (
       session.namespace !== undefined && (slot === undefined || cluster.routing.isServing(slot))

@@ -7,6 +7,7 @@ import {
   WAIT_MS_MAX,
   World,
 } from '../../../../../test/harness/simulated/suspended-work.ts';
+import { slotOfText } from '../parts.ts';
 import { createTenants } from '../tenants.ts';
 
 const load = (name: string) => [
@@ -15,8 +16,10 @@ const load = (name: string) => [
   `#!lua name=${name}\n${spin(200)} redis.register_function('${name}', function() return 7 end)`,
 ];
 
-test.each(['a node', 'a proxy'])('three clients load slow libraries at %s', (place) => {
-  const world = new World();
+test.each(
+  ['a node', 'a proxy'].flatMap((place) => [false, true].map((oneShard) => ({ place, oneShard }))),
+)('three clients load slow libraries at $place; one shard: $oneShard', ({ place, oneShard }) => {
+  const world = new World(undefined, undefined, oneShard ? { slot: slotOfText(FIRST) } : {});
   const { cluster } = world;
   const host = place === 'a proxy' ? 'x1' : world.primary;
   const other = world.connect('other', host);
